@@ -35,15 +35,25 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::accepted::NOTE_FAILURE
 UPDATE idempotency_key
-  SET unsent_failed_at_ms = coalesce(unsent_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint), unsent_cause = coalesce($3, unsent_cause)
+  SET unsent_failed_at_ms = coalesce(unsent_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint), unsent_last_failed_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint, unsent_cause = coalesce($3, unsent_cause)
   WHERE digest = $1
   AND lease_token = $2;
 
--- entity::lifecycle::accepted::WAITING
-WITH waiting AS (SELECT unsent_failed_at_ms, unsent_cause, lease_ended_at_ms AS tried_at_ms FROM idempotency_key
+-- entity::lifecycle::accepted::QUEUED
+WITH queued AS (SELECT CASE WHEN (maybe_sent_until_ms IS NULL
+  AND coalesce(unsent_last_failed_at_ms, unsent_failed_at_ms) < (date_part('epoch', statement_timestamp()) * 1000)::bigint - 75000
+  AND coalesce(unsent_last_failed_at_ms, unsent_failed_at_ms) < (SELECT coalesce(max(completed_at_ms), 0) FROM (SELECT completed_at_ms, unsent_attempt FROM idempotency_key
+  WHERE expires_at_ms IS NOT NULL ORDER BY expires_at_ms DESC LIMIT 20) AS latest
+  WHERE unsent_attempt IS NULL)
+  AND (lease_ended_at_ms IS NULL OR lease_until_ms < (date_part('epoch', statement_timestamp()) * 1000)::bigint - 75000)) IS NOT TRUE THEN unsent_failed_at_ms END AS failing_since_ms, unsent_cause, coalesce(unsent_last_failed_at_ms, lease_ended_at_ms) AS tried_at_ms FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE UNION ALL
-  SELECT unsent_failed_at_ms, unsent_cause, lease_ended_at_ms FROM idempotency_key
+  SELECT CASE WHEN (maybe_sent_until_ms IS NULL
+  AND coalesce(unsent_last_failed_at_ms, unsent_failed_at_ms) < (date_part('epoch', statement_timestamp()) * 1000)::bigint - 75000
+  AND coalesce(unsent_last_failed_at_ms, unsent_failed_at_ms) < (SELECT coalesce(max(completed_at_ms), 0) FROM (SELECT completed_at_ms, unsent_attempt FROM idempotency_key
+  WHERE expires_at_ms IS NOT NULL ORDER BY expires_at_ms DESC LIMIT 20) AS latest
+  WHERE unsent_attempt IS NULL)
+  AND (lease_ended_at_ms IS NULL OR lease_until_ms < (date_part('epoch', statement_timestamp()) * 1000)::bigint - 75000)) IS NOT TRUE THEN unsent_failed_at_ms END AS failing_since_ms, unsent_cause, coalesce(unsent_last_failed_at_ms, lease_ended_at_ms) AS tried_at_ms FROM idempotency_key
   WHERE (unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
   AND accepted_at_ms IS NOT NULL
@@ -63,8 +73,8 @@ WITH waiting AS (SELECT unsent_failed_at_ms, unsent_cause, lease_ended_at_ms AS 
   AND obstacle IS NULL
   AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
   AND maybe_sent_until_ms + $1 * 3 / 2 > (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS NOT TRUE)
-  SELECT count(*) AS count, min(unsent_failed_at_ms) AS failing_since_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT unsent_cause FROM waiting
-  WHERE unsent_cause <> '' ORDER BY tried_at_ms DESC NULLS LAST LIMIT 1) AS cause FROM waiting;
+  SELECT count(*) AS count, min(failing_since_ms) AS failing_since_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT unsent_cause FROM queued
+  WHERE unsent_cause <> '' ORDER BY tried_at_ms DESC NULLS LAST LIMIT 1) AS cause FROM queued;
 
 -- entity::lifecycle::adopt::CORRECT
 UPDATE reservation
@@ -82,7 +92,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   AND ($12 IS NULL OR version = $12) FOR UPDATE) AS reservation
   WHERE CASE WHEN $14 IS NULL THEN true ELSE key_is_free($1, $14) END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::claim::INSERT_CHANGE
 INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace)
@@ -94,7 +104,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   AND version = $12 FOR UPDATE) AS reservation
   WHERE CASE WHEN $14 IS NULL THEN true ELSE key_is_free($1, $14) END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_LAPSED
 UPDATE idempotency_key
@@ -116,7 +126,7 @@ UPDATE idempotency_key
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
   AND (state IN ('in_progress')) IS TRUE
-  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND ((date_part('epoch', statement_timestamp()) * 1000)::bigint >= lease_until_ms OR lease_ended_at_ms IS NOT NULL) IS TRUE
   AND (SELECT 1 FROM reservation
   WHERE reservation.account COLLATE "C" = idempotency_key.account
   AND reservation.client_reference COLLATE "C" = $5
@@ -125,7 +135,7 @@ UPDATE idempotency_key
   WHERE reservation.account COLLATE "C" = idempotency_key.account
   AND reservation.client_reference COLLATE "C" = $6
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_RELEASED
 UPDATE idempotency_key
@@ -153,7 +163,7 @@ UPDATE idempotency_key
   WHERE reservation.account COLLATE "C" = idempotency_key.account
   AND reservation.client_reference COLLATE "C" = $6
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::closed_order::CLOSE
 INSERT INTO closed_order (digest, account, client_reference, closed_at_ms, next_check_at_ms)
@@ -169,6 +179,12 @@ UPDATE closed_order
   SET next_check_at_ms = NULL, reviewed_closings = CASE WHEN $3 = 1 THEN closings ELSE reviewed_closings END
   WHERE digest = $1
   AND closings = $2;
+
+-- entity::lifecycle::closed_order::END_PAUSES
+WITH due AS MATERIALIZED (SELECT digest FROM closed_order
+  WHERE next_check_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint ORDER BY next_check_at_ms FOR UPDATE SKIP LOCKED) UPDATE closed_order
+  SET next_check_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  WHERE digest = ANY (ARRAY(SELECT * FROM due));
 
 -- entity::lifecycle::closed_order::SHORTEN_PAUSE
 UPDATE closed_order
@@ -195,13 +211,13 @@ WITH due AS MATERIALIZED (SELECT digest FROM closed_order
   RETURNING account, client_reference, closings;
 
 -- entity::lifecycle::closed_order::UNSETTLED
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE (unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
   AND account = $1
   AND operation = 'createReservation'
   AND position($2::bytea in request) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND (operation = 'createReservation') IS TRUE
@@ -209,7 +225,7 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND account = $1
   AND operation = 'createReservation'
   AND position($2::bytea in request) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND (operation = 'createReservation') IS TRUE
@@ -217,12 +233,12 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND account = $1
   AND operation = 'createReservation'
   AND position($2::bytea in request) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND account = $1
   AND operation = 'createReservation'
   AND position($2::bytea in request) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL
   AND account = $1
@@ -378,7 +394,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE digest = ANY (ARRAY(SELECT * FROM due))
   AND (state IN ('released')) IS TRUE
   AND (next_look_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::finalize::CANCEL
 UPDATE reservation
@@ -480,7 +496,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND ((SELECT slow_from_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS NOT TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::lease::RECHECK_WAITING
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -514,7 +530,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND ((SELECT slow_from_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::lease::TAKE_OVER
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -542,7 +558,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND ((unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
   AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::order::GIVE_WAY
 DELETE FROM idempotency_key
@@ -578,7 +594,7 @@ UPDATE idempotency_key
   AND lease_token = $2
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
   AND ($6 OR accepted_at_ms IS NULL)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::outcomes::TELL_NOT_BOOKED
 UPDATE idempotency_key
@@ -665,7 +681,135 @@ UPDATE idempotency_key
   AND (operation <> 'createReservation' OR state = 'released' OR (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) IS NULL)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
+
+-- entity::lifecycle::queue::ACCOUNTS
+WITH RECURSIVE queued (name) AS (SELECT (SELECT account FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND account COLLATE "C" >= '' ORDER BY account COLLATE "C", lease_until_ms LIMIT 1) UNION ALL
+  SELECT (SELECT account FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND account COLLATE "C" > name ORDER BY account COLLATE "C", lease_until_ms LIMIT 1) FROM queued
+  WHERE name IS NOT NULL)
+  SELECT name, (SELECT lease_until_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND account COLLATE "C" = name ORDER BY account COLLATE "C", lease_until_ms LIMIT 1) - (date_part('epoch', statement_timestamp()) * 1000)::bigint FROM queued
+  WHERE name IS NOT NULL;
+
+-- entity::lifecycle::queue::TAKE_DUE
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND account COLLATE "C" = $4
+  AND lease_until_ms >= $6
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND (unsent_item IN (SELECT json_array_elements_text($5::text::json))) IS NOT TRUE
+  AND (retry_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND retry_until_ms > accepted_at_ms) IS NOT TRUE ORDER BY lease_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
+  WHERE digest = ANY (ARRAY(SELECT * FROM due))
+  AND (state IN ('in_progress')) IS TRUE
+  AND (unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND account COLLATE "C" = $4
+  AND lease_until_ms >= $6
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND (unsent_item IN (SELECT json_array_elements_text($5::text::json))) IS NOT TRUE
+  AND (retry_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND retry_until_ms > accepted_at_ms) IS NOT TRUE) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
+
+-- entity::lifecycle::queue::TAKE_IN_LAST_MINUTE
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND digest = ANY (ARRAY(SELECT digest FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND retry_until_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND retry_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint + 60000
+  AND (state = 'in_progress'
+  AND unsent_attempt = attempt
+  AND account = $4
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE
+  AND (unsent_item IN (SELECT json_array_elements_text($5::text::json))) IS NOT TRUE ORDER BY retry_until_ms LIMIT 500))
+  AND (state = 'in_progress'
+  AND unsent_attempt = attempt
+  AND account = $4
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE ORDER BY lease_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
+  WHERE digest = ANY (ARRAY(SELECT * FROM due))
+  AND (state IN ('in_progress')) IS TRUE
+  AND (digest = ANY (ARRAY(SELECT digest FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND retry_until_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND retry_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint + 60000
+  AND (state = 'in_progress'
+  AND unsent_attempt = attempt
+  AND account = $4
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE
+  AND (unsent_item IN (SELECT json_array_elements_text($5::text::json))) IS NOT TRUE ORDER BY retry_until_ms LIMIT 500))
+  AND (state = 'in_progress'
+  AND unsent_attempt = attempt
+  AND account = $4
+  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
+
+-- entity::lifecycle::queue::TAKE_PAST_OWN_LIMIT
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND retry_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND retry_until_ms > accepted_at_ms
+  AND ((date_part('epoch', statement_timestamp()) * 1000)::bigint >= lease_until_ms OR lease_ended_at_ms IS NOT NULL) IS TRUE ORDER BY retry_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
+  WHERE digest = ANY (ARRAY(SELECT * FROM due))
+  AND (state IN ('in_progress')) IS TRUE
+  AND (unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND retry_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND retry_until_ms > accepted_at_ms
+  AND ((date_part('epoch', statement_timestamp()) * 1000)::bigint >= lease_until_ms OR lease_ended_at_ms IS NOT NULL) IS TRUE) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
+
+-- entity::lifecycle::queue::TAKE_PAST_SETTING
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND created_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $4
+  AND ((date_part('epoch', statement_timestamp()) * 1000)::bigint >= lease_until_ms OR lease_ended_at_ms IS NOT NULL) IS TRUE
+  AND coalesce(accepted_at_ms, created_at_ms) <= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $4 ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
+  WHERE digest = ANY (ARRAY(SELECT * FROM due))
+  AND (state IN ('in_progress')) IS TRUE
+  AND (unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND created_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $4
+  AND ((date_part('epoch', statement_timestamp()) * 1000)::bigint >= lease_until_ms OR lease_ended_at_ms IS NOT NULL) IS TRUE
+  AND coalesce(accepted_at_ms, created_at_ms) <= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $4) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::read::BACKLOG
 SELECT (SELECT count(*) FROM idempotency_key
@@ -676,7 +820,7 @@ SELECT (SELECT count(*) FROM idempotency_key
   WHERE (unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
   AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint UNION ALL
-  SELECT lease_until_ms FROM idempotency_key
+  SELECT coalesce(lease_ended_at_ms, lease_until_ms) FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
@@ -690,7 +834,7 @@ SELECT (SELECT count(*) FROM idempotency_key
   WHERE (unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
   AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint UNION ALL
-  SELECT lease_until_ms FROM idempotency_key
+  SELECT coalesce(lease_ended_at_ms, lease_until_ms) FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
@@ -702,20 +846,20 @@ SELECT (SELECT count(*) FROM idempotency_key
   WHERE expires_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) AS oldest_expired_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::read::FIND
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = $1;
 
 -- entity::lifecycle::read::FIND_MANY
 WITH batch(wanted) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[]) AS item)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = ANY (ARRAY(SELECT wanted FROM batch));
 -- for one row
 WITH batch(wanted) AS NOT MATERIALIZED (SELECT $1::bytea)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT wanted FROM set_config('lock_timeout', '1s', true), batch);
 
 -- entity::lifecycle::read::FOR_A_PERSON
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
@@ -726,19 +870,19 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND obstacle IS NULL
   AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
   AND maybe_sent_until_ms + $3 * 3 / 2 > (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS NOT TRUE THEN created_at_ms + $2 END) <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE (unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
   AND obstacle IS NOT NULL UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND obstacle IS NOT NULL UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'released'
@@ -746,7 +890,7 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND obstacle IS NOT NULL ORDER BY created_at_ms LIMIT $1;
 
 -- entity::lifecycle::read::OF_RESERVATION
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE reference COLLATE "C" = ANY (ARRAY(SELECT reference COLLATE "C" FROM idempotency_key
   WHERE reference COLLATE "C" >= $1
   AND reference COLLATE "C" < $2 EXCEPT
@@ -770,12 +914,12 @@ SELECT (date_part('epoch', statement_timestamp()) * 1000)::bigint - min(created_
 
 -- entity::lifecycle::read::UNCOMPLETED
 WITH batch(wanted) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::text[]) AS item)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE reference COLLATE "C" = ANY (ARRAY(SELECT wanted FROM batch))
   AND state <> 'completed' UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE reservation_id COLLATE "C" = ANY (ARRAY(SELECT wanted FROM batch))
@@ -783,12 +927,12 @@ WITH batch(wanted) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true)
   AND state IN ('in_progress', 'outcome_unknown');
 -- for one row
 WITH batch(wanted) AS NOT MATERIALIZED (SELECT $1::text)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE reference COLLATE "C" IN (SELECT wanted FROM set_config('lock_timeout', '1s', true), batch)
   AND state <> 'completed' UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE reservation_id COLLATE "C" IN (SELECT wanted FROM batch)
@@ -883,7 +1027,7 @@ UPDATE idempotency_key
   AND (state = 'outcome_unknown') IS TRUE
   AND (lease_until_ms IS NULL OR lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint)
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::shared_write::completion::COMPLETE_BATCH
 WITH batch(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::text[], $5::text[], $6::text[], $7::bytea[], $8::bigint[], $9::text[], $10::text[], $11::bigint[], $12::text[], $13::bigint[], $14::bigint[], $15::text[], $16::text[], $17::text[], $18::text[]) AS item), completed AS (UPDATE idempotency_key
@@ -916,9 +1060,9 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE true
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = ANY (ARRAY(SELECT new_digest FROM batch));
 -- for one row
 WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text, $11::bytea, $12::text, $13::bytea, $14::bytea), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
@@ -926,9 +1070,9 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE true
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT new_digest FROM batch);
 
 -- entity::lifecycle::shared_write::insert::INSERT_NUMBERED
@@ -939,9 +1083,9 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE closed_order.digest = other_order_digest) IS NULL END
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = ANY (ARRAY(SELECT new_digest FROM batch));
 -- for one row
 WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text, $11::bytea, $12::text, $13::bytea, $14::bytea), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
@@ -951,9 +1095,9 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE closed_order.digest = other_order_digest) IS NULL END
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT new_digest FROM batch);
 
 -- entity::lifecycle::shared_write::insert::INSERT_ORDERS
@@ -976,9 +1120,9 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE closed_order.digest = other_order_digest) IS NULL END
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = ANY (ARRAY(SELECT new_digest FROM batch));
 -- for one row
 WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text, $11::bytea, $12::text, $13::bytea, $14::bytea), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
@@ -1000,9 +1144,9 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE closed_order.digest = other_order_digest) IS NULL END
   AND CASE WHEN other_digest IS NULL THEN true ELSE key_is_free(new_digest, other_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT new_digest FROM batch);
 
 -- entity::lifecycle::shared_write::renewal::RENEW
@@ -1025,10 +1169,10 @@ WITH batch(leased_digest, leased_token, lease_ms) AS NOT MATERIALIZED (SELECT $1
   RETURNING digest, lease_token;
 
 -- entity::lifecycle::unsent::WRITE
-WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leave_for_ms, new_item, new_order, new_cause, new_rejections, retry_for_ms, ends_at_ms) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bigint[], $7::text[], $8::bytea[], $9::text[], $10::bigint[], $11::bigint[], $12::bigint[]) AS item) UPDATE idempotency_key
-  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (date_part('epoch', statement_timestamp()) * 1000)::bigint END), unsent_item = coalesce(new_item, unsent_item), unsent_order = coalesce(new_order, unsent_order), unsent_rejections = coalesce(nullif(new_rejections, 0), unsent_rejections), unsent_cause = coalesce(new_cause, unsent_cause), accepted_at_ms = coalesce(accepted_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN retry_until_ms > accepted_at_ms
+WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, due_at_ms, new_item, new_order, new_cause, retry_for_ms, ends_at_ms) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bigint[], $7::text[], $8::bytea[], $9::text[], $10::bigint[], $11::bigint[]) AS item) UPDATE idempotency_key
+  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (date_part('epoch', statement_timestamp()) * 1000)::bigint END), unsent_item = coalesce(new_item, unsent_item), unsent_order = coalesce(new_order, unsent_order), unsent_last_failed_at_ms = CASE WHEN has_failed = 1 THEN (date_part('epoch', statement_timestamp()) * 1000)::bigint ELSE unsent_last_failed_at_ms END, unsent_cause = coalesce(new_cause, unsent_cause), accepted_at_ms = coalesce(accepted_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN retry_until_ms > accepted_at_ms
   AND (retry_until_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN retry_until_ms WHEN ends_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint
-  AND (ends_at_ms >= (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms END, lease_until_ms = coalesce((date_part('epoch', statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint END FROM batch
+  AND (ends_at_ms >= (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms END, lease_until_ms = coalesce(due_at_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN due_at_ms IS NULL THEN lease_ended_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint END FROM batch
   WHERE digest = ANY (ARRAY[leased_digest])
   AND lease_token = leased_token
   AND (state IN ('in_progress')) IS TRUE
@@ -1037,10 +1181,10 @@ WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leav
   WHERE closed_order.digest = leased_digest) IS NULL END
   RETURNING digest, lease_token, accepted_at_ms, retry_until_ms, unsent_version;
 -- for one row
-WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leave_for_ms, new_item, new_order, new_cause, new_rejections, retry_for_ms, ends_at_ms) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bigint, $5::bigint, $6::bigint, $7::text, $8::bytea, $9::text, $10::bigint, $11::bigint, $12::bigint) UPDATE idempotency_key
-  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (date_part('epoch', statement_timestamp()) * 1000)::bigint END), unsent_item = coalesce(new_item, unsent_item), unsent_order = coalesce(new_order, unsent_order), unsent_rejections = coalesce(nullif(new_rejections, 0), unsent_rejections), unsent_cause = coalesce(new_cause, unsent_cause), accepted_at_ms = coalesce(accepted_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN retry_until_ms > accepted_at_ms
+WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, due_at_ms, new_item, new_order, new_cause, retry_for_ms, ends_at_ms) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bigint, $5::bigint, $6::bigint, $7::text, $8::bytea, $9::text, $10::bigint, $11::bigint) UPDATE idempotency_key
+  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (date_part('epoch', statement_timestamp()) * 1000)::bigint END), unsent_item = coalesce(new_item, unsent_item), unsent_order = coalesce(new_order, unsent_order), unsent_last_failed_at_ms = CASE WHEN has_failed = 1 THEN (date_part('epoch', statement_timestamp()) * 1000)::bigint ELSE unsent_last_failed_at_ms END, unsent_cause = coalesce(new_cause, unsent_cause), accepted_at_ms = coalesce(accepted_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint), retry_until_ms = CASE WHEN retry_until_ms > accepted_at_ms
   AND (retry_until_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN retry_until_ms WHEN ends_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint
-  AND (ends_at_ms >= (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms END, lease_until_ms = coalesce((date_part('epoch', statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint END FROM set_config('lock_timeout', '1s', true), batch
+  AND (ends_at_ms >= (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint + retry_for_ms END, lease_until_ms = coalesce(due_at_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN due_at_ms IS NULL THEN lease_ended_at_ms ELSE (date_part('epoch', statement_timestamp()) * 1000)::bigint END FROM set_config('lock_timeout', '1s', true), batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
   AND (state IN ('in_progress')) IS TRUE
@@ -1048,192 +1192,6 @@ WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leav
   AND CASE WHEN is_unsent = 1 THEN maybe_sent_until_ms IS NULL ELSE (SELECT 1 FROM closed_order
   WHERE closed_order.digest = leased_digest) IS NULL END
   RETURNING digest, lease_token, accepted_at_ms, retry_until_ms, unsent_version;
-
--- entity::lifecycle::unsent_queue::LIST_OLDEST
-SELECT reference FROM idempotency_key
-  WHERE unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = 0
-  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
-  AND (unsent_item IN (SELECT json_array_elements_text($2::text::json))) IS NOT TRUE
-  AND (retry_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
-  AND retry_until_ms > accepted_at_ms) IS NOT TRUE ORDER BY created_at_ms LIMIT $1;
-
--- entity::lifecycle::unsent_queue::TAKE_FROM_POSITION
-WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE (state IN ('in_progress')) IS TRUE
-  AND unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5
-  AND created_at_ms >= (SELECT created_at_ms FROM idempotency_key
-  WHERE unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5 ORDER BY created_at_ms ASC LIMIT 1) + ((SELECT created_at_ms FROM idempotency_key
-  WHERE unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5 ORDER BY created_at_ms DESC LIMIT 1) - (SELECT created_at_ms FROM idempotency_key
-  WHERE unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5 ORDER BY created_at_ms ASC LIMIT 1)) * $4 / 65535
-  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
-  AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
-  WHERE digest = ANY (ARRAY(SELECT * FROM due))
-  AND (state IN ('in_progress')) IS TRUE
-  AND (unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5
-  AND created_at_ms >= (SELECT created_at_ms FROM idempotency_key
-  WHERE unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5 ORDER BY created_at_ms ASC LIMIT 1) + ((SELECT created_at_ms FROM idempotency_key
-  WHERE unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5 ORDER BY created_at_ms DESC LIMIT 1) - (SELECT created_at_ms FROM idempotency_key
-  WHERE unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5 ORDER BY created_at_ms ASC LIMIT 1)) * $4 / 65535
-  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
-
--- entity::lifecycle::unsent_queue::TAKE_LISTED
-WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE (state IN ('in_progress')) IS TRUE
-  AND reference COLLATE "C" = ANY (ARRAY(SELECT json_array_elements_text($4::text::json)))
-  AND (lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
-  AND state = 'in_progress'
-  AND unsent_attempt = attempt) IS TRUE ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
-  AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
-  WHERE digest = ANY (ARRAY(SELECT * FROM due))
-  AND (state IN ('in_progress')) IS TRUE
-  AND (reference COLLATE "C" = ANY (ARRAY(SELECT json_array_elements_text($4::text::json)))
-  AND (lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
-  AND state = 'in_progress'
-  AND unsent_attempt = attempt) IS TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
-
--- entity::lifecycle::unsent_queue::TAKE_LONGEST_REJECTED
-WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE (state IN ('in_progress')) IS TRUE
-  AND unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND unsent_rejections IS NOT NULL
-  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint ORDER BY lease_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
-  AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
-  WHERE digest = ANY (ARRAY(SELECT * FROM due))
-  AND (state IN ('in_progress')) IS TRUE
-  AND (unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND unsent_rejections IS NOT NULL
-  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
-
--- entity::lifecycle::unsent_queue::TAKE_OF_NEXT_ITEM
-WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE (state IN ('in_progress')) IS TRUE
-  AND unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND (unsent_rejections IS NULL) = $5
-  AND unsent_item IS NOT NULL
-  AND unsent_item COLLATE "C" > $4
-  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint ORDER BY unsent_item COLLATE "C", lease_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
-  AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
-  WHERE digest = ANY (ARRAY(SELECT * FROM due))
-  AND (state IN ('in_progress')) IS TRUE
-  AND (unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND (unsent_rejections IS NULL) = $5
-  AND unsent_item IS NOT NULL
-  AND unsent_item COLLATE "C" > $4
-  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
-
--- entity::lifecycle::unsent_queue::TAKE_OLDEST
-WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE (state IN ('in_progress')) IS TRUE
-  AND unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5
-  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
-  AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE
-  AND (retry_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
-  AND retry_until_ms > accepted_at_ms) IS NOT TRUE ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
-  AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
-  WHERE digest = ANY (ARRAY(SELECT * FROM due))
-  AND (state IN ('in_progress')) IS TRUE
-  AND (unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5
-  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
-  AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE
-  AND (retry_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
-  AND retry_until_ms > accepted_at_ms) IS NOT TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
-
--- entity::lifecycle::unsent_queue::TAKE_PAST_OWN_LIMIT
-WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE (state IN ('in_progress')) IS TRUE
-  AND unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND retry_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
-  AND retry_until_ms > accepted_at_ms
-  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint ORDER BY retry_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
-  AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
-  WHERE digest = ANY (ARRAY(SELECT * FROM due))
-  AND (state IN ('in_progress')) IS TRUE
-  AND (unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND retry_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
-  AND retry_until_ms > accepted_at_ms
-  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
-
--- entity::lifecycle::unsent_queue::TAKE_PAST_SETTING
-WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE (state IN ('in_progress')) IS TRUE
-  AND unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) IN (0, 1, 2)
-  AND created_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $4
-  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
-  AND coalesce(accepted_at_ms, created_at_ms) <= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $4 ORDER BY coalesce(unsent_rejections, 0), created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
-  AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $2
-  WHERE digest = ANY (ARRAY(SELECT * FROM due))
-  AND (state IN ('in_progress')) IS TRUE
-  AND (unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) IN (0, 1, 2)
-  AND created_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $4
-  AND lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
-  AND coalesce(accepted_at_ms, created_at_ms) <= (date_part('epoch', statement_timestamp()) * 1000)::bigint - $4) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::waiting::ANY_ENDED
 SELECT 1 FROM waiting_key
@@ -1307,7 +1265,7 @@ UPDATE idempotency_key
   AND state IN ('in_progress', 'outcome_unknown')
   AND parked_at_ms IS NULL
   AND (lease_until_ms IS NULL OR lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::write_check::COMPLETE
 UPDATE idempotency_key

@@ -142,7 +142,8 @@ CREATE TABLE idempotency_key (
     retry_until_ms bigint,
     unsent_cause text,
     unsent_order bytea,
-    unsent_rejections bigint
+    unsent_rejections bigint,
+    unsent_last_failed_at_ms bigint
 );
 CREATE INDEX idempotency_key_expiry_idx ON idempotency_key USING btree (expires_at_ms) WHERE (expires_at_ms IS NOT NULL);
 CREATE INDEX idempotency_key_lease_idx ON idempotency_key USING btree (lease_until_ms) WHERE (state = 'in_progress'::text);
@@ -151,6 +152,8 @@ CREATE INDEX idempotency_key_rejected_idx ON idempotency_key USING btree (lease_
 CREATE INDEX idempotency_key_sent_idx ON idempotency_key USING btree (lease_until_ms) WHERE (((unsent_attempt = attempt) IS NOT TRUE) AND ((state = 'in_progress'::text) IS TRUE));
 CREATE INDEX idempotency_key_unknown_idx ON idempotency_key USING btree (state) WHERE (state = 'outcome_unknown'::text);
 CREATE INDEX idempotency_key_unsent_age_idx ON idempotency_key USING btree (COALESCE(unsent_rejections, (0)::bigint), created_at_ms) WHERE ((unsent_attempt = attempt) AND ((state = 'in_progress'::text) IS TRUE));
+CREATE INDEX idempotency_key_unsent_claim_idx ON idempotency_key USING btree (created_at_ms) WHERE ((unsent_attempt = attempt) AND ((state = 'in_progress'::text) IS TRUE));
+CREATE INDEX idempotency_key_unsent_due_idx ON idempotency_key USING btree (account COLLATE "C", lease_until_ms, unsent_item COLLATE "C") WHERE ((unsent_attempt = attempt) AND ((state = 'in_progress'::text) IS TRUE));
 CREATE INDEX idempotency_key_unsent_item_idx ON idempotency_key USING btree (((unsent_rejections IS NULL)), unsent_item COLLATE "C", lease_until_ms) WHERE ((unsent_attempt = attempt) AND ((state = 'in_progress'::text) IS TRUE) AND (unsent_item IS NOT NULL));
 CREATE INDEX idempotency_key_unsent_limit_idx ON idempotency_key USING btree (retry_until_ms) WHERE ((unsent_attempt = attempt) AND ((state = 'in_progress'::text) IS TRUE) AND (retry_until_ms IS NOT NULL));
 CREATE INDEX idempotency_key_unsent_order_idx ON idempotency_key USING btree (unsent_order) WHERE ((unsent_attempt = attempt) AND ((state = 'in_progress'::text) IS TRUE) AND ((operation = 'createReservation'::text) IS TRUE));
@@ -226,7 +229,6 @@ CREATE INDEX reservation_client_reference_idx ON reservation USING btree (accoun
 CREATE INDEX reservation_start_idx ON reservation USING btree (account COLLATE "C", starts_at_us, id COLLATE "C") WHERE (starts_at_us IS NOT NULL);
 CREATE UNIQUE INDEX reservation_id_c_idx ON reservation USING btree (id COLLATE "C");
 -- constraint reservation_is_valid
--- trigger reservation_client_reference
 
 CREATE TABLE server_settings (
     id bigint NOT NULL,
@@ -321,7 +323,6 @@ CREATE UNIQUE INDEX withdrawal_pkey ON withdrawal USING btree (reservation_id);
 -- function key_is_free
 -- function order_is_locked
 -- function order_is_open
--- function reservation_client_reference
 -- function reservation_is_valid
 -- function webhook_count
 -- function webhook_event

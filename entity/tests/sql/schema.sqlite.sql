@@ -110,7 +110,7 @@ CREATE TABLE idempotency_key (
     answer_body         blob,
     created_at_ms       integer NOT NULL,
     completed_at_ms     integer,
-    expires_at_ms       integer, trace text, unsent_attempt integer, unsent_version integer, unsent_failed_at_ms integer, doubted_reference text, accepted_at_ms integer, unsent_item text, parked_at_ms integer, obstacle text, was_pending integer, unchecked_refusal text, found_booking text, refusal_words text, retry_until_ms integer, unsent_cause text, unsent_order blob, unsent_rejections integer,
+    expires_at_ms       integer, trace text, unsent_attempt integer, unsent_version integer, unsent_failed_at_ms integer, doubted_reference text, accepted_at_ms integer, unsent_item text, parked_at_ms integer, obstacle text, was_pending integer, unchecked_refusal text, found_booking text, refusal_words text, retry_until_ms integer, unsent_cause text, unsent_order blob, unsent_rejections integer, unsent_last_failed_at_ms integer,
     CONSTRAINT idempotency_key_digest CHECK (length(digest) = 32 AND length(fingerprint) = 32),
     CONSTRAINT idempotency_key_operation CHECK (operation IN ('createReservation', 'changeReservation', 'cancelReservation')),
     CONSTRAINT idempotency_key_change CHECK ((operation = 'changeReservation') = (change_to IS NOT NULL)),
@@ -142,6 +142,8 @@ CREATE INDEX idempotency_key_rejected_idx ON idempotency_key (lease_until_ms) WH
 CREATE INDEX idempotency_key_sent_idx ON idempotency_key (lease_until_ms) WHERE (unsent_attempt = attempt) IS NOT TRUE AND (state = 'in_progress') IS TRUE;
 CREATE INDEX idempotency_key_unknown_idx ON idempotency_key (state) WHERE state = 'outcome_unknown';
 CREATE INDEX idempotency_key_unsent_age_idx ON idempotency_key (coalesce(unsent_rejections, 0), created_at_ms) WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE;
+CREATE INDEX idempotency_key_unsent_claim_idx ON idempotency_key (created_at_ms) WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE;
+CREATE INDEX idempotency_key_unsent_due_idx ON idempotency_key (account , lease_until_ms, unsent_item ) WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE;
 CREATE INDEX idempotency_key_unsent_item_idx ON idempotency_key ((unsent_rejections IS NULL), unsent_item , lease_until_ms) WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE AND unsent_item IS NOT NULL;
 CREATE INDEX idempotency_key_unsent_limit_idx ON idempotency_key (retry_until_ms) WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE AND retry_until_ms IS NOT NULL;
 CREATE INDEX idempotency_key_unsent_order_idx ON idempotency_key (unsent_order) WHERE unsent_attempt = attempt AND (state = 'in_progress') IS TRUE AND (operation = 'createReservation') IS TRUE;
@@ -217,11 +219,6 @@ CREATE INDEX reservation_account_idx ON reservation (account, id);
 CREATE INDEX reservation_cancelled_idx ON reservation (account, id) WHERE status = 'cancelled';
 CREATE INDEX reservation_client_reference_idx ON reservation (account, client_reference, id) WHERE client_reference <> '';
 CREATE INDEX reservation_start_idx ON reservation (account , starts_at_us, id ) WHERE starts_at_us IS NOT NULL;
-CREATE TRIGGER reservation_client_reference AFTER INSERT ON reservation WHEN NEW.client_reference = '' BEGIN
-                        UPDATE reservation SET client_reference =
-                            (SELECT json_extract(CAST(request AS text), '$.client_reference') FROM idempotency_key WHERE reference = NEW.id)
-                        WHERE id = NEW.id;
-                    END;
 
 CREATE TABLE server_settings (
     id                       integer PRIMARY KEY NOT NULL,

@@ -27,15 +27,25 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::accepted::NOTE_FAILURE
 UPDATE idempotency_key
-  SET unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER)), unsent_cause = coalesce($3, unsent_cause)
+  SET unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER)), unsent_last_failed_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER), unsent_cause = coalesce($3, unsent_cause)
   WHERE digest = $1
   AND lease_token = $2;
 
--- entity::lifecycle::accepted::WAITING
-WITH waiting AS (SELECT unsent_failed_at_ms, unsent_cause, lease_ended_at_ms AS tried_at_ms FROM idempotency_key
+-- entity::lifecycle::accepted::QUEUED
+WITH queued AS (SELECT CASE WHEN (maybe_sent_until_ms IS NULL
+  AND coalesce(unsent_last_failed_at_ms, unsent_failed_at_ms) < CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 75000
+  AND coalesce(unsent_last_failed_at_ms, unsent_failed_at_ms) < (SELECT coalesce(max(completed_at_ms), 0) FROM (SELECT completed_at_ms, unsent_attempt FROM idempotency_key
+  WHERE expires_at_ms IS NOT NULL ORDER BY expires_at_ms DESC LIMIT 20) AS latest
+  WHERE unsent_attempt IS NULL)
+  AND (lease_ended_at_ms IS NULL OR lease_until_ms < CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 75000)) IS NOT TRUE THEN unsent_failed_at_ms END AS failing_since_ms, unsent_cause, coalesce(unsent_last_failed_at_ms, lease_ended_at_ms) AS tried_at_ms FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE UNION ALL
-  SELECT unsent_failed_at_ms, unsent_cause, lease_ended_at_ms FROM idempotency_key
+  SELECT CASE WHEN (maybe_sent_until_ms IS NULL
+  AND coalesce(unsent_last_failed_at_ms, unsent_failed_at_ms) < CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 75000
+  AND coalesce(unsent_last_failed_at_ms, unsent_failed_at_ms) < (SELECT coalesce(max(completed_at_ms), 0) FROM (SELECT completed_at_ms, unsent_attempt FROM idempotency_key
+  WHERE expires_at_ms IS NOT NULL ORDER BY expires_at_ms DESC LIMIT 20) AS latest
+  WHERE unsent_attempt IS NULL)
+  AND (lease_ended_at_ms IS NULL OR lease_until_ms < CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 75000)) IS NOT TRUE THEN unsent_failed_at_ms END AS failing_since_ms, unsent_cause, coalesce(unsent_last_failed_at_ms, lease_ended_at_ms) AS tried_at_ms FROM idempotency_key
   WHERE (unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
   AND accepted_at_ms IS NOT NULL
@@ -55,8 +65,8 @@ WITH waiting AS (SELECT unsent_failed_at_ms, unsent_cause, lease_ended_at_ms AS 
   AND obstacle IS NULL
   AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
   AND maybe_sent_until_ms + $1 * 3 / 2 > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS NOT TRUE)
-  SELECT count(*) AS count, min(unsent_failed_at_ms) AS failing_since_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT unsent_cause FROM waiting
-  WHERE unsent_cause <> '' ORDER BY tried_at_ms DESC NULLS LAST LIMIT 1) AS cause FROM waiting;
+  SELECT count(*) AS count, min(failing_since_ms) AS failing_since_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT unsent_cause FROM queued
+  WHERE unsent_cause <> '' ORDER BY tried_at_ms DESC NULLS LAST LIMIT 1) AS cause FROM queued;
 
 -- entity::lifecycle::adopt::CORRECT
 UPDATE reservation
@@ -75,7 +85,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   WHERE CASE WHEN $14 IS NULL THEN true ELSE (SELECT 1 FROM idempotency_key
   WHERE digest = $14) IS NULL END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::claim::INSERT_CHANGE
 INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace)
@@ -88,7 +98,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   WHERE CASE WHEN $14 IS NULL THEN true ELSE (SELECT 1 FROM idempotency_key
   WHERE digest = $14) IS NULL END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_LAPSED
 UPDATE idempotency_key
@@ -110,7 +120,7 @@ UPDATE idempotency_key
   WHERE reference = $1
   AND attempt = $2
   AND (state IN ('in_progress')) IS TRUE
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND (CAST(round(unixepoch('subsec') * 1000) AS INTEGER) >= lease_until_ms OR lease_ended_at_ms IS NOT NULL) IS TRUE
   AND (SELECT 1 FROM reservation
   WHERE reservation.account = idempotency_key.account
   AND reservation.client_reference = $5
@@ -119,7 +129,7 @@ UPDATE idempotency_key
   WHERE reservation.account = idempotency_key.account
   AND reservation.client_reference = $6
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_RELEASED
 UPDATE idempotency_key
@@ -148,7 +158,7 @@ UPDATE idempotency_key
   WHERE reservation.account = idempotency_key.account
   AND reservation.client_reference = $6
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::closed_order::CLOSE
 INSERT INTO closed_order (digest, account, client_reference, closed_at_ms, next_check_at_ms)
@@ -164,6 +174,12 @@ UPDATE closed_order
   SET next_check_at_ms = NULL, reviewed_closings = CASE WHEN $3 = 1 THEN closings ELSE reviewed_closings END
   WHERE digest = $1
   AND closings = $2;
+
+-- entity::lifecycle::closed_order::END_PAUSES
+WITH due AS MATERIALIZED (SELECT digest FROM closed_order
+  WHERE next_check_at_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ORDER BY next_check_at_ms ) UPDATE closed_order
+  SET next_check_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  WHERE digest IN (SELECT * FROM due);
 
 -- entity::lifecycle::closed_order::SHORTEN_PAUSE
 UPDATE closed_order
@@ -190,13 +206,13 @@ WITH due AS MATERIALIZED (SELECT digest FROM closed_order
   RETURNING account, client_reference, closings;
 
 -- entity::lifecycle::closed_order::UNSETTLED
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE (unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
   AND account = $1
   AND operation = 'createReservation'
   AND instr(request, $2) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND (operation = 'createReservation') IS TRUE
@@ -204,7 +220,7 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND account = $1
   AND operation = 'createReservation'
   AND instr(request, $2) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND (operation = 'createReservation') IS TRUE
@@ -212,12 +228,12 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND account = $1
   AND operation = 'createReservation'
   AND instr(request, $2) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND account = $1
   AND operation = 'createReservation'
   AND instr(request, $2) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL
   AND account = $1
@@ -376,7 +392,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE digest IN (SELECT * FROM due)
   AND (state IN ('released')) IS TRUE
   AND (next_look_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::finalize::CANCEL
 UPDATE reservation
@@ -478,7 +494,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND ((SELECT slow_from_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS NOT TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::lease::RECHECK_WAITING
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -512,7 +528,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND ((SELECT slow_from_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::lease::TAKE_OVER
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -540,7 +556,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND ((unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
   AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::order::GIVE_WAY
 DELETE FROM idempotency_key
@@ -576,7 +592,7 @@ UPDATE idempotency_key
   AND lease_token = $2
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
   AND ($6 OR accepted_at_ms IS NULL)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::outcomes::TELL_NOT_BOOKED
 UPDATE idempotency_key
@@ -663,7 +679,135 @@ UPDATE idempotency_key
   AND (operation <> 'createReservation' OR state = 'released' OR (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) IS NULL)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+
+-- entity::lifecycle::queue::ACCOUNTS
+WITH RECURSIVE queued (name) AS (SELECT (SELECT account FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND account >= '' ORDER BY account, lease_until_ms LIMIT 1) UNION ALL
+  SELECT (SELECT account FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND account > name ORDER BY account, lease_until_ms LIMIT 1) FROM queued
+  WHERE name IS NOT NULL)
+  SELECT name, (SELECT lease_until_ms FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND account = name ORDER BY account, lease_until_ms LIMIT 1) - CAST(round(unixepoch('subsec') * 1000) AS INTEGER) FROM queued
+  WHERE name IS NOT NULL;
+
+-- entity::lifecycle::queue::TAKE_DUE
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND account = $4
+  AND lease_until_ms >= $6
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND (unsent_item IN (SELECT value FROM json_each($5))) IS NOT TRUE
+  AND (retry_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND retry_until_ms > accepted_at_ms) IS NOT TRUE ORDER BY lease_until_ms LIMIT $3 ) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
+  WHERE digest IN (SELECT * FROM due)
+  AND (state IN ('in_progress')) IS TRUE
+  AND (unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND account = $4
+  AND lease_until_ms >= $6
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND (unsent_item IN (SELECT value FROM json_each($5))) IS NOT TRUE
+  AND (retry_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND retry_until_ms > accepted_at_ms) IS NOT TRUE) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+
+-- entity::lifecycle::queue::TAKE_IN_LAST_MINUTE
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND digest IN (SELECT digest FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND retry_until_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND retry_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + 60000
+  AND (state = 'in_progress'
+  AND unsent_attempt = attempt
+  AND account = $4
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE
+  AND (unsent_item IN (SELECT value FROM json_each($5))) IS NOT TRUE ORDER BY retry_until_ms LIMIT 500)
+  AND (state = 'in_progress'
+  AND unsent_attempt = attempt
+  AND account = $4
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE ORDER BY lease_until_ms LIMIT $3 ) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
+  WHERE digest IN (SELECT * FROM due)
+  AND (state IN ('in_progress')) IS TRUE
+  AND (digest IN (SELECT digest FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND retry_until_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND retry_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + 60000
+  AND (state = 'in_progress'
+  AND unsent_attempt = attempt
+  AND account = $4
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE
+  AND (unsent_item IN (SELECT value FROM json_each($5))) IS NOT TRUE ORDER BY retry_until_ms LIMIT 500)
+  AND (state = 'in_progress'
+  AND unsent_attempt = attempt
+  AND account = $4
+  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+
+-- entity::lifecycle::queue::TAKE_PAST_OWN_LIMIT
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND retry_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND retry_until_ms > accepted_at_ms
+  AND (CAST(round(unixepoch('subsec') * 1000) AS INTEGER) >= lease_until_ms OR lease_ended_at_ms IS NOT NULL) IS TRUE ORDER BY retry_until_ms LIMIT $3 ) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
+  WHERE digest IN (SELECT * FROM due)
+  AND (state IN ('in_progress')) IS TRUE
+  AND (unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND retry_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND retry_until_ms > accepted_at_ms
+  AND (CAST(round(unixepoch('subsec') * 1000) AS INTEGER) >= lease_until_ms OR lease_ended_at_ms IS NOT NULL) IS TRUE) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+
+-- entity::lifecycle::queue::TAKE_PAST_SETTING
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE (state IN ('in_progress')) IS TRUE
+  AND unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND created_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $4
+  AND (CAST(round(unixepoch('subsec') * 1000) AS INTEGER) >= lease_until_ms OR lease_ended_at_ms IS NOT NULL) IS TRUE
+  AND coalesce(accepted_at_ms, created_at_ms) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $4 ORDER BY created_at_ms LIMIT $3 ) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
+  WHERE digest IN (SELECT * FROM due)
+  AND (state IN ('in_progress')) IS TRUE
+  AND (unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND created_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $4
+  AND (CAST(round(unixepoch('subsec') * 1000) AS INTEGER) >= lease_until_ms OR lease_ended_at_ms IS NOT NULL) IS TRUE
+  AND coalesce(accepted_at_ms, created_at_ms) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $4) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::read::BACKLOG
 SELECT (SELECT count(*) FROM idempotency_key
@@ -674,7 +818,7 @@ SELECT (SELECT count(*) FROM idempotency_key
   WHERE (unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
   AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) UNION ALL
-  SELECT lease_until_ms FROM idempotency_key
+  SELECT coalesce(lease_ended_at_ms, lease_until_ms) FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
@@ -688,7 +832,7 @@ SELECT (SELECT count(*) FROM idempotency_key
   WHERE (unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
   AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) UNION ALL
-  SELECT lease_until_ms FROM idempotency_key
+  SELECT coalesce(lease_ended_at_ms, lease_until_ms) FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
@@ -700,17 +844,17 @@ SELECT (SELECT count(*) FROM idempotency_key
   WHERE expires_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) AS oldest_expired_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::read::FIND
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE digest = $1;
 
 -- entity::lifecycle::read::FIND_MANY
 WITH given(wanted) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE wanted IS NOT NULL)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT wanted FROM batch);
 
 -- entity::lifecycle::read::FOR_A_PERSON
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
@@ -721,19 +865,19 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND obstacle IS NULL
   AND (state = 'in_progress' OR next_look_at_ms IS NOT NULL)
   AND maybe_sent_until_ms + $3 * 3 / 2 > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS NOT TRUE THEN created_at_ms + $2 END) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE (unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
   AND obstacle IS NOT NULL UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND obstacle IS NOT NULL UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'released'
@@ -741,7 +885,7 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND obstacle IS NOT NULL ORDER BY created_at_ms LIMIT $1;
 
 -- entity::lifecycle::read::OF_RESERVATION
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE reference IN (SELECT reference FROM idempotency_key
   WHERE reference >= $1
   AND reference < $2 EXCEPT
@@ -766,12 +910,12 @@ SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(created_at_ms) F
 -- entity::lifecycle::read::UNCOMPLETED
 WITH given(wanted) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE wanted IS NOT NULL)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE reference IN (SELECT wanted FROM batch)
   AND state <> 'completed' UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE reservation_id IN (SELECT wanted FROM batch)
@@ -866,7 +1010,7 @@ UPDATE idempotency_key
   AND (state = 'outcome_unknown') IS TRUE
   AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
   AND (state IN ('in_progress', 'outcome_unknown')) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::shared_write::completion::COMPLETE_BATCH
 WITH given(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras, differences) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -892,7 +1036,7 @@ WITH given(new_digest, account, fingerprint_version, fingerprint, request, refer
   AND CASE WHEN other_digest IS NULL THEN true ELSE (SELECT 1 FROM idempotency_key
   WHERE digest = other_digest) IS NULL END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::shared_write::insert::INSERT_NUMBERED
 WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -905,7 +1049,7 @@ WITH given(new_digest, account, fingerprint_version, fingerprint, request, refer
   AND CASE WHEN other_digest IS NULL THEN true ELSE (SELECT 1 FROM idempotency_key
   WHERE digest = other_digest) IS NULL END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::shared_write::insert::INSERT_ORDERS
 WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -930,7 +1074,7 @@ WITH given(new_digest, account, fingerprint_version, fingerprint, request, refer
   AND CASE WHEN other_digest IS NULL THEN true ELSE (SELECT 1 FROM idempotency_key
   WHERE digest = other_digest) IS NULL END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::shared_write::renewal::RENEW
 WITH given(leased_digest, leased_token, lease_ms) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -944,11 +1088,11 @@ WITH given(leased_digest, leased_token, lease_ms) AS (VALUES {rows}), batch AS (
   RETURNING digest, lease_token;
 
 -- entity::lifecycle::unsent::WRITE
-WITH given(leased_digest, leased_token, new_version, is_unsent, has_failed, leave_for_ms, new_item, new_order, new_cause, new_rejections, retry_for_ms, ends_at_ms) AS (VALUES {rows}), batch AS (SELECT * FROM given
+WITH given(leased_digest, leased_token, new_version, is_unsent, has_failed, due_at_ms, new_item, new_order, new_cause, retry_for_ms, ends_at_ms) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE leased_digest IS NOT NULL) UPDATE idempotency_key
-  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN CAST(round(unixepoch('subsec') * 1000) AS INTEGER) END), unsent_item = coalesce(new_item, unsent_item), unsent_order = coalesce(new_order, unsent_order), unsent_rejections = coalesce(nullif(new_rejections, 0), unsent_rejections), unsent_cause = coalesce(new_cause, unsent_cause), accepted_at_ms = coalesce(accepted_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER)), retry_until_ms = CASE WHEN retry_until_ms > accepted_at_ms
+  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN CAST(round(unixepoch('subsec') * 1000) AS INTEGER) END), unsent_item = coalesce(new_item, unsent_item), unsent_order = coalesce(new_order, unsent_order), unsent_last_failed_at_ms = CASE WHEN has_failed = 1 THEN CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ELSE unsent_last_failed_at_ms END, unsent_cause = coalesce(new_cause, unsent_cause), accepted_at_ms = coalesce(accepted_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER)), retry_until_ms = CASE WHEN retry_until_ms > accepted_at_ms
   AND (retry_until_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + retry_for_ms) IS NOT TRUE THEN retry_until_ms WHEN ends_at_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND (ends_at_ms >= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + retry_for_ms END, lease_until_ms = coalesce(CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) END FROM batch
+  AND (ends_at_ms >= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + retry_for_ms) IS NOT TRUE THEN ends_at_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + retry_for_ms END, lease_until_ms = coalesce(due_at_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN due_at_ms IS NULL THEN lease_ended_at_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) END FROM batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
   AND (state IN ('in_progress')) IS TRUE
@@ -956,192 +1100,6 @@ WITH given(leased_digest, leased_token, new_version, is_unsent, has_failed, leav
   AND CASE WHEN is_unsent = 1 THEN maybe_sent_until_ms IS NULL ELSE (SELECT 1 FROM closed_order
   WHERE closed_order.digest = leased_digest) IS NULL END
   RETURNING digest, lease_token, accepted_at_ms, retry_until_ms, unsent_version;
-
--- entity::lifecycle::unsent_queue::LIST_OLDEST
-SELECT reference FROM idempotency_key
-  WHERE unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = 0
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND (unsent_item IN (SELECT value FROM json_each($2))) IS NOT TRUE
-  AND (retry_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND retry_until_ms > accepted_at_ms) IS NOT TRUE ORDER BY created_at_ms LIMIT $1;
-
--- entity::lifecycle::unsent_queue::TAKE_FROM_POSITION
-WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE (state IN ('in_progress')) IS TRUE
-  AND unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5
-  AND created_at_ms >= (SELECT created_at_ms FROM idempotency_key
-  WHERE unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5 ORDER BY created_at_ms ASC LIMIT 1) + ((SELECT created_at_ms FROM idempotency_key
-  WHERE unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5 ORDER BY created_at_ms DESC LIMIT 1) - (SELECT created_at_ms FROM idempotency_key
-  WHERE unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5 ORDER BY created_at_ms ASC LIMIT 1)) * $4 / 65535
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ORDER BY created_at_ms LIMIT $3 ) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
-  AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
-  WHERE digest IN (SELECT * FROM due)
-  AND (state IN ('in_progress')) IS TRUE
-  AND (unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5
-  AND created_at_ms >= (SELECT created_at_ms FROM idempotency_key
-  WHERE unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5 ORDER BY created_at_ms ASC LIMIT 1) + ((SELECT created_at_ms FROM idempotency_key
-  WHERE unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5 ORDER BY created_at_ms DESC LIMIT 1) - (SELECT created_at_ms FROM idempotency_key
-  WHERE unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5 ORDER BY created_at_ms ASC LIMIT 1)) * $4 / 65535
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
-
--- entity::lifecycle::unsent_queue::TAKE_LISTED
-WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE (state IN ('in_progress')) IS TRUE
-  AND reference IN (SELECT value FROM json_each($4))
-  AND (lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND state = 'in_progress'
-  AND unsent_attempt = attempt) IS TRUE ORDER BY created_at_ms LIMIT $3 ) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
-  AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
-  WHERE digest IN (SELECT * FROM due)
-  AND (state IN ('in_progress')) IS TRUE
-  AND (reference IN (SELECT value FROM json_each($4))
-  AND (lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND state = 'in_progress'
-  AND unsent_attempt = attempt) IS TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
-
--- entity::lifecycle::unsent_queue::TAKE_LONGEST_REJECTED
-WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE (state IN ('in_progress')) IS TRUE
-  AND unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND unsent_rejections IS NOT NULL
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ORDER BY lease_until_ms LIMIT $3 ) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
-  AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
-  WHERE digest IN (SELECT * FROM due)
-  AND (state IN ('in_progress')) IS TRUE
-  AND (unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND unsent_rejections IS NOT NULL
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
-
--- entity::lifecycle::unsent_queue::TAKE_OF_NEXT_ITEM
-WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE (state IN ('in_progress')) IS TRUE
-  AND unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND (unsent_rejections IS NULL) = $5
-  AND unsent_item IS NOT NULL
-  AND unsent_item > $4
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ORDER BY unsent_item, lease_until_ms LIMIT $3 ) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
-  AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
-  WHERE digest IN (SELECT * FROM due)
-  AND (state IN ('in_progress')) IS TRUE
-  AND (unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND (unsent_rejections IS NULL) = $5
-  AND unsent_item IS NOT NULL
-  AND unsent_item > $4
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
-
--- entity::lifecycle::unsent_queue::TAKE_OLDEST
-WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE (state IN ('in_progress')) IS TRUE
-  AND unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND (unsent_item IN (SELECT value FROM json_each($4))) IS NOT TRUE
-  AND (retry_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND retry_until_ms > accepted_at_ms) IS NOT TRUE ORDER BY created_at_ms LIMIT $3 ) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
-  AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
-  WHERE digest IN (SELECT * FROM due)
-  AND (state IN ('in_progress')) IS TRUE
-  AND (unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) = $5
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND (unsent_item IN (SELECT value FROM json_each($4))) IS NOT TRUE
-  AND (retry_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND retry_until_ms > accepted_at_ms) IS NOT TRUE) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
-
--- entity::lifecycle::unsent_queue::TAKE_PAST_OWN_LIMIT
-WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE (state IN ('in_progress')) IS TRUE
-  AND unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND retry_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND retry_until_ms > accepted_at_ms
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ORDER BY retry_until_ms LIMIT $3 ) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
-  AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
-  WHERE digest IN (SELECT * FROM due)
-  AND (state IN ('in_progress')) IS TRUE
-  AND (unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND retry_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND retry_until_ms > accepted_at_ms
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
-
--- entity::lifecycle::unsent_queue::TAKE_PAST_SETTING
-WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
-  WHERE (state IN ('in_progress')) IS TRUE
-  AND unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) IN (0, 1, 2)
-  AND created_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $4
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND coalesce(accepted_at_ms, created_at_ms) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $4 ORDER BY coalesce(unsent_rejections, 0), created_at_ms LIMIT $3 ) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
-  AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
-  WHERE digest IN (SELECT * FROM due)
-  AND (state IN ('in_progress')) IS TRUE
-  AND (unsent_attempt = attempt
-  AND (state = 'in_progress') IS TRUE
-  AND coalesce(unsent_rejections, 0) IN (0, 1, 2)
-  AND created_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $4
-  AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND coalesce(accepted_at_ms, created_at_ms) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $4) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::waiting::ANY_ENDED
 SELECT 1 FROM waiting_key
@@ -1215,7 +1173,7 @@ UPDATE idempotency_key
   AND state IN ('in_progress', 'outcome_unknown')
   AND parked_at_ms IS NULL
   AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_rejections, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::write_check::COMPLETE
 UPDATE idempotency_key

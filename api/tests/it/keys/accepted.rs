@@ -90,9 +90,7 @@ async fn a_request_that_waited_is_sent_after_a_crash_and_needs_no_operator(case:
     }
     assert_eq!(case.database.number(MARKED).await, 4, "a free turn needs no mark");
     service.kill_9();
-    // The newest lease expires first.
-    let expire_lease = "UPDATE idempotency_key SET lease_until_ms = 3000000000000 - created_at_ms";
-    case.database.execute(expire_lease).await;
+    case.expire_leases().await;
     service.restart().await;
     for (key, _) in &accepted {
         service.wait_for_state(key, "completed").await;

@@ -317,7 +317,8 @@ async fn a_backlog_that_drains_is_not_said_to_fail(case: &Case) {
 
     // One is booked, some are in flight, and the others still queue.
     upstream.on_post(&body, [vec![Answer], vec![Silence]]);
-    let _jobs = case.jobs(&upstream).set("BOOKING_TIMEOUT", "60s").spawn();
+    let _jobs =
+        case.jobs(&upstream).set("BOOKING_TIMEOUT", "60s").set("ANSWER_WITHIN", "60s").spawn();
     until_at_least(case, 1, "SELECT count(*) AS n FROM reservation").await;
     assert_eq!(list().await, "nothing needs a person\n");
     let metrics = service.metrics().await;

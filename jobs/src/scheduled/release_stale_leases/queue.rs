@@ -5,6 +5,7 @@
 //! 1. **A request is due from its claim**, so an outage costs it no place. After a failure that no
 //!    circuit breaker limits, such as a 401 or a 403, it is due after a pause (`settle/put_back.rs`).
 //!    That is a tenth of the time for which it has failed, at most half of the time left, and 2 to 60 s.
+//!    If its worker crashes, it is due when the lease ends.
 //! 2. **Accounts with due requests take turns**, in the order of their names.
 //! 3. **Within an account, the earliest due time goes first.** But due requests in the last minute of
 //!    their own limit go before the others. An item is skipped while its own breaker blocks it.
