@@ -80,15 +80,21 @@ async fn an_order_that_got_one_403_is_booked_among_a_hundred_that_always_do(case
     let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
     let body = case.body();
     let good = changed(&body, json!({"quantity": 2}));
-    let bodies = [&[&body; 20][..], &[&good], &[&body; 80]].concat();
+    let bodies = [&[&body; 90][..], &[&good], &[&body; 10]].concat();
     let keys = hand_over(case, &upstream, &service, &bodies).await;
+    let limit = "UPDATE idempotency_key SET retry_until_ms = (SELECT max(lease_ended_at_ms) + 60000 \
+         FROM idempotency_key) WHERE reference = (SELECT reference FROM idempotency_key \
+         ORDER BY created_at_ms LIMIT 1 OFFSET 90)";
+    case.database.execute(limit).await;
     // All have the same item, so each gets 403 in the first round.
     upstream.on_post(&body, [vec![Status(403)]]);
     let _jobs = case.jobs(&upstream).spawn();
     let tries = || upstream.posts(&body).iter().filter(|post| post.body["quantity"] == 2).count();
     eventually("it is tried again", async || (tries() >= 2).then_some(())).await;
+    // Without their pauses, the first few would get all tries.
+    until_at_least(case, 2, "SELECT min(attempt) AS n FROM idempotency_key").await;
     upstream.on_post(&body, []);
-    service.wait_for_state(&keys[20], "completed").await;
+    service.wait_for_state(&keys[90], "completed").await;
 }
 
 async fn orders_that_always_get_500_take_no_other_accounts_probes(case: &Case) {
