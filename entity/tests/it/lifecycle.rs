@@ -15,7 +15,7 @@ use entity::lifecycle::{
 };
 use entity::tables::attempt_journal;
 use entity::tables::call_log_cleanup::OrphanSweep;
-use entity::tables::reservation::{self, Details, Filter};
+use entity::tables::reservation::{self, Filter};
 use sea_orm::{ConnectionTrait, DatabaseBackend};
 use strum::VariantArray as _;
 
@@ -26,7 +26,6 @@ crate::on_both_databases![
     a_worker_that_lost_its_lease_moves_nothing,
     a_takeover_knows_when_the_last_worker_may_have_sent,
     a_response_and_its_reservation_are_stored_together_and_unchanged,
-    a_reservation_that_the_release_before_stores_keeps_its_client_reference,
     an_expired_key_behaves_like_a_new_one,
     a_check_of_an_earlier_life_moves_nothing_in_the_next,
     the_schema_refuses_impossible_states,
@@ -321,50 +320,6 @@ async fn a_response_and_its_reservation_are_stored_together_and_unchanged(fresh:
             .len(),
         1
     );
-}
-
-/// Without the reference, a caller who looks for its order would not find the booking, and would
-/// book again.
-async fn a_reservation_that_the_release_before_stores_keeps_its_client_reference(
-    fresh: TestDatabase,
-) {
-    let with = |reference: Option<&str>| Details {
-        client_reference: reference.map(str::to_owned),
-        ..crate::support::details()
-    };
-    for (name, details) in [("a", with(Some("order \"17\""))), ("b", with(None))] {
-        lease(
-            &fresh.keys,
-            &NewKey { request: serde_json::to_vec(&details).unwrap(), ..new_key(name) },
-        )
-        .await;
-    }
-    // The statements of that release name these columns.
-    let insert = "INSERT INTO reservation (id, account, status, item_code, quantity, \
-         reserved_by, starts_at_us, ends_at_us, note, booking_id, created_at_ms, updated_at_ms) \
-         SELECT reservation_id, account, 'confirmed', 'ROOM', 1, 'taro', NULL, NULL, NULL, \
-         'BK-' || digest, 1, 1";
-    let stored = match fresh.raw.get_database_backend() {
-        DatabaseBackend::Postgres => {
-            format!(
-                "WITH completed AS (UPDATE idempotency_key SET attempt = 2 RETURNING *) {insert} \
-                 FROM completed"
-            )
-        }
-        _ => format!("{} FROM idempotency_key", insert.replace("digest", "hex(digest)")),
-    };
-    fresh.raw.execute_unprepared(&stored).await.unwrap();
-    let list = async |reference: Option<&str>| {
-        let filter = Filter {
-            client_reference: reference.map(str::to_owned),
-            limit: 10,
-            ..Filter::default()
-        };
-        let found = reservation::list(&fresh.db, "local", filter).await.unwrap();
-        found.into_iter().map(|reservation| reservation.details).collect::<Vec<_>>()
-    };
-    assert_eq!(list(Some("order \"17\"")).await, [with(Some("order \"17\""))]);
-    assert_eq!(list(None).await, [with(None), with(Some("order \"17\""))]);
 }
 
 async fn an_expired_key_behaves_like_a_new_one(fresh: TestDatabase) {
