@@ -335,6 +335,7 @@ impl<'a> AgedService<'a> {
             .set("DATABASE_URL", self.database.url(None))
             .set("DATABASE_POOL", 2)
             .set("BOOKING_URL", self.upstream.url())
+            .set("BOOKING_PARTIAL_PATCH", true)
             .set("BOOKING_CONNECT_TIMEOUT", "30s")
             .set("BOOKING_TIMEOUT", "2m")
             .set("ANSWER_WITHIN", "2m")
