@@ -68,8 +68,9 @@ impl BookingStore {
 
     /// The true response before the request takes effect. Without lookup, every GET gets 404.
     pub fn truth(&self, mode: SystemCapabilities, request: &BookingRequest) -> Response {
-        let found = self.bookings.iter().find(|b| b.reference == request.reference && !b.cancelled);
+        let found = self.bookings.iter().find(|b| b.reference == request.reference);
         match found.filter(|_| mode.looks_up || request.method != "GET") {
+            Some(booking) if booking.cancelled => gone(request),
             Some(booking) => (200, to_json(booking)),
             None => not_found(request),
         }
@@ -92,7 +93,7 @@ impl BookingStore {
         };
         match request.method.as_str() {
             "DELETE" => booking.cancelled = true,
-            _ if booking.cancelled => return (not_found(request), None),
+            _ if booking.cancelled => return (gone(request), None),
             _ if repeated => {}
             _ => ["quantity", "note"]
                 .into_iter()
@@ -135,6 +136,12 @@ impl BookingStore {
 
 fn not_found(request: &BookingRequest) -> Response {
     (404, json!({"error": "no such booking", "reference": request.reference}))
+}
+
+/// Each process has its own proxy, so each start counts as a move, after which no denial would end a
+/// cancellation.
+fn gone(request: &BookingRequest) -> Response {
+    (410, json!({"error": "cancelled", "reference": request.reference}))
 }
 
 fn to_json(booking: &Booking) -> Value {

@@ -122,7 +122,7 @@ async fn an_invalid_limit_is_refused_and_stores_nothing(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let post = service.post(&case.key(), &case.body()).prefer("respond-async, retry-for=10m");
     let problem = post.unchecked().await;
-    assert!(problem.status == 400 && problem.text().contains("whole number of seconds"));
+    assert!(problem.status == 400 && problem.text().contains("whole seconds"));
     assert_eq!(case.database.number("SELECT count(*) AS n FROM idempotency_key").await, 0);
     assert_eq!(upstream.request_count(), 0);
 }
