@@ -70,7 +70,7 @@ struct CommitQueue<R: BatchRow> {
     /// Tasks that send batches.
     senders: usize,
     max_senders: usize,
-    /// Number of rows that were ever handed over.
+    /// Number of rows that were ever submitted.
     rows: u64,
     /// When the batch in flight was begun.
     sending_since: Option<Instant>,
@@ -100,7 +100,7 @@ impl<R: BatchRow> GroupCommit<R> {
         self.queue().sending_since.is_some_and(|since| since.elapsed() > STUCK_AFTER)
     }
 
-    /// How many rows were ever handed over.
+    /// How many rows were ever submitted.
     pub(crate) fn total_enqueued(&self) -> u64 {
         self.queue().rows
     }

@@ -191,7 +191,7 @@ pub enum Outcome {
     },
     EndLease,
     /// The worker marks the key as not sent, and ends its lease.
-    HandOver,
+    PutBack,
     /// The final check found a booking.
     FindLate,
     /// The final check found nothing.

@@ -266,14 +266,14 @@ impl Store<'_> {
                     key.maybe_sent = later_of(key.maybe_sent, own_sent);
                 }
             }
-            Outcome::EndLease | Outcome::HandOver => {
+            Outcome::EndLease | Outcome::PutBack => {
                 if has_token
                     && self.transition(state, Event::EndLease)
                     && let Some(key) = &mut state.key
                 {
                     key.lease = Some(0);
                     key.ended_by_worker = true;
-                    key.is_marked |= outcome == Outcome::HandOver;
+                    key.is_marked |= outcome == Outcome::PutBack;
                     key.maybe_sent = later_of(key.maybe_sent, own_sent);
                 }
             }

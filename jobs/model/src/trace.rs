@@ -133,7 +133,7 @@ fn describe_action(state: &State, action: Action) -> String {
                     Outcome::FinalRelease => "releases the key without a final check",
                     Outcome::MarkUnknown { .. } => "marks the outcome unknown",
                     Outcome::EndLease => "ends its lease",
-                    Outcome::HandOver => "marks the key and ends its lease",
+                    Outcome::PutBack => "marks the key and ends its lease",
                     Outcome::FindLate => "finds a late booking and stores it",
                     Outcome::ConfirmAbsence => "confirms the absence",
                     Outcome::Postpone => "is postponed",

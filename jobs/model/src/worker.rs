@@ -183,7 +183,7 @@ fn retry_context(worker: &Worker, state: &State) -> RetryContext {
 /// Like `Attempt::stop`.
 fn stop(settings: &Settings, worker: &Worker, state: &State) -> Outcome {
     if retry_context(worker, state).stop_action() != StopAction::AsUsual {
-        return Outcome::HandOver;
+        return Outcome::PutBack;
     }
     let situation = situation(settings, worker, state);
     match situation.leave(trigger(worker), worker.maybe_sent.is_some_and(|m| m.own), false) {

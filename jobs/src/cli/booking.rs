@@ -13,7 +13,7 @@ use serde_json::{Map, Value, json};
 use super::booking_moved::MovedArgs;
 use crate::booking::adapter::{Adapter, Lookup};
 use crate::booking::rest::Mapping;
-use crate::booking::{Context, http_advice, probe_details, traffic};
+use crate::booking::{Context, http_advice, sample_details, traffic};
 use crate::config::{self, BookingArgs, KeyArgs, Protocol};
 use crate::engine::settle::SettleSettings;
 use crate::engine::settle::policy::Capabilities;
@@ -96,7 +96,7 @@ async fn check_and_conclude(
         && details.starts_at.or(details.ends_at).is_none()
         && let Some(mapping) = booking.rest.mapping()
         && mapping.needs_times(&details.item_code)
-        && let Some(near) = probe_details(&details.item_code)
+        && let Some(near) = sample_details(&details.item_code)
     {
         details.starts_at =
             near.starts_at.filter(|_| !mapping.forbids(&details.item_code, "starts_at"));
@@ -104,7 +104,7 @@ async fn check_and_conclude(
     }
     let mapping: Option<&Mapping> = booking.rest.mapping().map(AsRef::as_ref);
     let items: Vec<_> =
-        mapping.into_iter().flat_map(Mapping::items_to_probe).filter_map(probe_details).collect();
+        mapping.into_iter().flat_map(Mapping::sample_items).filter_map(sample_details).collect();
     match book {
         Some(item) if mapping.is_some_and(|mapping| !mapping.has_cancel()) => show(&format!(
             "This check makes a REAL booking of {item} at {address}. The mapping has no [cancel], \
@@ -177,11 +177,11 @@ async fn conclude_read_only_check(
             .into());
     }
     // The check of OCTO has read the products.
-    let probe = async {
+    let lookup = async {
         pace.wait().await;
         wrong_path_gives_not_found(booking, address, item).await
     };
-    if booking.protocol() != Protocol::Octo && stop.unless("the booking system", probe).await? {
+    if booking.protocol() != Protocol::Octo && stop.unless("the booking system", lookup).await? {
         let advice = url_advice(booking).map(|it| format!("\n{it}.")).unwrap_or_default();
         return Ok(format!(
             "NOT PROVEN: {address} says that an unused reference is absent, but so does a wrong \

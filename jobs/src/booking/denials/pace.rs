@@ -61,13 +61,13 @@ impl SamplePace {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::booking::probe_details;
+    use crate::booking::sample_details;
     use crate::process::boot_clock::skip_for_test;
 
     const PERIOD: Range<i64> = 0..i64::MAX;
 
     fn next(pace: &mut SamplePace, ids: &str) -> Option<String> {
-        let details = || probe_details("i").unwrap();
+        let details = || sample_details("i").unwrap();
         let reservation =
             |id: char| Reservation::new(id.into(), "a".into(), details(), "b".into(), 0);
         let sample = pace.next_sample(&PERIOD, ids.chars().map(reservation).collect(), 5)?;

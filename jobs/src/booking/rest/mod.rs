@@ -18,7 +18,7 @@ mod items;
 mod language;
 mod login;
 mod mapping;
-mod page_probe;
+mod page_size;
 mod paging;
 mod paging_conventions;
 mod pending;
@@ -48,7 +48,7 @@ use serde_json::{Map, Value, json};
 
 pub use document::MappingError;
 pub use mapping::Mapping;
-pub(crate) use page_probe::{PagingAdvice, ProbedList};
+pub(crate) use page_size::{MeasuredList, PagingAdvice};
 pub use settings::RestArgs;
 
 use crate::booking::adapter::{
@@ -436,9 +436,9 @@ impl RestBookingSystem {
 impl Adapter for RestBookingSystem {
     /// Looks up a reference that nobody has used.
     async fn check(&self) -> Result<(), CheckError> {
-        let Some(&item_code) = self.mapping.items_to_probe().first() else { return Ok(()) };
+        let Some(&item_code) = self.mapping.sample_items().first() else { return Ok(()) };
         let reference = uuid::Uuid::now_v7().to_string();
-        let sample = crate::booking::probe_details(item_code);
+        let sample = crate::booking::sample_details(item_code);
         let wrong_credentials = |status: u16| {
             Err(CheckError::Unavailable(format!("it answers {status}; {CHECK_CREDENTIALS}")))
         };

@@ -135,13 +135,13 @@ pub(crate) async fn run(
                 ));
             }
         }
-        // The probes come last. They may use up a rate limit or keep the system busy, and a
+        // The long searches come last. They may use up a rate limit or keep the system busy, and a
         // cancellation would then fail.
         if may_have_pages && !is_stopped {
             let booked = book.map(|(details, _)| details);
-            let probes =
+            let searches =
                 async { Ok::<_, String>(check.look_for_end_of_page(booked, items.first()).await) };
-            match stop.unless("the booking system", probes).await {
+            match stop.unless("the booking system", searches).await {
                 Ok(paging) => findings.paging = paging,
                 Err(stopped) => wrong.push(stopped.to_string()),
             }

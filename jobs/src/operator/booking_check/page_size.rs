@@ -6,8 +6,8 @@ use entity::timestamp::Timestamp;
 
 use super::Pace;
 use super::output::print_step;
-use crate::booking::probe_details;
-use crate::booking::rest::{PagingAdvice, ProbedList, RestBookingSystem, WINDOW_MARGIN_US};
+use crate::booking::rest::{MeasuredList, PagingAdvice, RestBookingSystem, WINDOW_MARGIN_US};
+use crate::booking::sample_details;
 use crate::process::schedule::utc_now;
 
 /// The searches reach so many days to each side of today. They grow in steps, because a system may
@@ -17,17 +17,17 @@ const DAYS_AROUND_TODAY: [i64; 5] = [4, 12, 36, 108, 324];
 const SMALLEST_PAGE: usize = 5;
 const DAY_US: i64 = 86_400_000_000;
 
-/// What the probes say about `complete`. Both texts are absent if it has noticed that the longest
+/// What the searches say about `complete`. Both texts are absent if it has noticed that the longest
 /// list may be cut.
 #[derive(Default)]
 pub(super) struct PagingFinding {
-    /// A probe has failed, or no list was long enough to be a full page.
+    /// A search has failed, or no list was long enough to be a full page.
     pub(super) unverified: Option<String>,
     /// `complete` may accept a full page. The text ends with the line for the file, if any.
     pub(super) unproven: Option<String>,
 }
 
-/// Asks for ever longer lists of the `item`. A failed probe only ends the search, and the finding
+/// Asks for ever longer lists of the `item`. A failed search only ends that, and the finding
 /// then says `how_to_repeat` it.
 pub(super) async fn measure(
     system: &RestBookingSystem,
@@ -41,9 +41,9 @@ pub(super) async fn measure(
     for request in requests(system, item) {
         let scope = describe_scope(system, &request);
         pace.wait().await;
-        match system.probe_list(&request).await {
+        match system.measure_list(&request).await {
             Ok(Some(list)) => {
-                let ProbedList { row_count, is_complete, .. } = list;
+                let MeasuredList { row_count, is_complete, .. } = list;
                 print_step(format_args!("    rows{scope}: {row_count}, `complete`: {is_complete}"));
                 let is_noticed = !list.may_pass_for_complete();
                 lists.push((list, scope));
@@ -78,7 +78,7 @@ pub(super) async fn measure(
     PagingFinding { unverified, unproven: describe_doubt(&lists, longest) }
 }
 
-/// The advice after a failed probe. Without `--book`, the check measures the `first_item`.
+/// The advice after a failed search. Without `--book`, the check measures the `first_item`.
 pub(super) fn how_to_repeat(booked: Option<&Details>, first_item: Option<&Details>) -> String {
     let how = match booked.map(|item| &item.item_code) {
         None => "later".into(),
@@ -96,7 +96,7 @@ pub(super) fn how_to_repeat(booked: Option<&Details>, first_item: Option<&Detail
 /// The first request is an ordinary one. The others widen `window`, if the search has it.
 fn requests(system: &RestBookingSystem, item: &Details) -> Vec<Details> {
     let with_times = |starts_at, ends_at| Details { starts_at, ends_at, ..item.clone() };
-    let mut requests = vec![match probe_details(&item.item_code) {
+    let mut requests = vec![match sample_details(&item.item_code) {
         Some(near) if item.starts_at.is_none() => with_times(near.starts_at, near.ends_at),
         _ => item.clone(),
     }];
@@ -132,7 +132,7 @@ fn describe_scope(system: &RestBookingSystem, request: &Details) -> String {
     scope
 }
 
-fn describe_doubt(lists: &[(ProbedList, String)], longest: usize) -> Option<String> {
+fn describe_doubt(lists: &[(MeasuredList, String)], longest: usize) -> Option<String> {
     if longest < SMALLEST_PAGE {
         return None;
     }

@@ -6,7 +6,7 @@ use serde_json::json;
 use super::output::print_step;
 use super::trial::TrialBooking;
 use super::{BookingCheck, CheckFindings, GUEST, is_absent_or_inactive};
-use crate::booking::probe_details;
+use crate::booking::sample_details;
 
 const ASCII_GUEST: &str = "Connection Check";
 
@@ -72,7 +72,7 @@ impl BookingCheck<'_> {
         if asked.starts_at.or(asked.ends_at).is_some() {
             return "if the system needs other times or more fields, give them with --with".into();
         }
-        let times = probe_details(&asked.item_code)
+        let times = sample_details(&asked.item_code)
             .map(|near| json!({"starts_at": near.starts_at, "ends_at": near.ends_at}));
         format!(
             "the request had no times; if the system needs them{}, add --with '{}'",

@@ -14,7 +14,7 @@ use crate::booking::adapter::Fault;
 use crate::booking::{Context, transcript};
 
 /// A list that the search for an unused reference has returned.
-pub(crate) struct ProbedList {
+pub(crate) struct MeasuredList {
     /// Includes the rows that `rows` leaves out, unless there is no `advice`.
     pub(crate) row_count: usize,
     /// The result of `complete` alone, without the guard of `paging.rs`.
@@ -25,7 +25,7 @@ pub(crate) struct ProbedList {
     pub(crate) advice: Option<PagingAdvice>,
 }
 
-impl ProbedList {
+impl MeasuredList {
     pub(crate) const fn may_pass_for_complete(&self) -> bool {
         self.is_complete || self.counts_filtered_rows
     }
@@ -70,11 +70,14 @@ impl RestBookingSystem {
 
     /// Looks up an unused reference. It prints no row, because the rows are guests' bookings, and it
     /// records no finding. `None`: the matching rule has no list that could be cut.
-    pub(crate) async fn probe_list(&self, details: &Details) -> Result<Option<ProbedList>, Fault> {
+    pub(crate) async fn measure_list(
+        &self,
+        details: &Details,
+    ) -> Result<Option<MeasuredList>, Fault> {
         transcript::muted(self.count_rows(details)).await.map_err(lookup_fault)
     }
 
-    async fn count_rows(&self, details: &Details) -> Result<Option<ProbedList>, CallFailure> {
+    async fn count_rows(&self, details: &Details) -> Result<Option<MeasuredList>, CallFailure> {
         let call = self.mapping.find.as_ref().ok_or(CallFailure::NoEffect(Fault::NoFind))?;
         let reference = uuid::Uuid::now_v7().to_string();
         let context = Context { details: Some(details), ..Context::new(&reference) };
@@ -103,7 +106,7 @@ impl RestBookingSystem {
         });
         let counts_rows = bare(own).contains(&(bare(rows_source) + "|length"))
             || bare(own).split_once("|without").is_some_and(|(_, rest)| rest.contains("|length"));
-        Ok(Some(ProbedList {
+        Ok(Some(MeasuredList {
             row_count,
             is_complete: complete.is_true(&response)?,
             counts_filtered_rows: has_filter && counts_rows && !limits_page,
