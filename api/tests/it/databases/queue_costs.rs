@@ -91,6 +91,7 @@ async fn measure(trouble: Trouble, orders: i64) -> (i64, i64) {
         let began = Instant::now();
         let is_drained = || i64::try_from(upstream.bookings().len()).unwrap() >= to_drain;
         while !is_drained() {
+            assert!(began.elapsed() < Duration::from_mins(20), "the queue does not drain");
             sleep_ms(100).await;
         }
         began.elapsed()
@@ -123,7 +124,7 @@ async fn measure(trouble: Trouble, orders: i64) -> (i64, i64) {
         Trouble::WrongToken => String::new(),
         _ => format!(" {to_drain} are booked in {drained_in:.1?}."),
     };
-    println!(
+    eprintln!(
         "{trouble:?}, {orders} orders: {per_minute} attempts per minute. The job reads {job} rows in \
          {seconds} s, a scrape {scrape}, the cleanup {cleanup}.{drained}"
     );
