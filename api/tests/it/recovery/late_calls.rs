@@ -30,6 +30,8 @@ tests!(both [
     rechecks_go_on_while_lookups_fail,
     a_change_that_is_not_shown_gets_one_window,
     a_confirmation_gets_four_windows_and_a_hold_one,
+] postgres [
+    a_stall_in_the_last_check_does_not_shorten_the_wait,
 ]);
 
 /// The in-flight window is 100 s.
@@ -475,4 +477,28 @@ async fn a_confirmation_gets_four_windows_and_a_hold_one(case: &Case) {
         case.wait_for_workers().await;
         assert_eq!(windows_added(case).await, expected, "{call:?}");
     }
+}
+
+/// The lookup takes so long that the worker reads its deadline again, and a lock holds that read up.
+async fn a_stall_in_the_last_check_does_not_shorten_the_wait(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    let (_, key, body) = fail_once(case, &upstream, vec![Status(500)]).await;
+    case.end_in_flight_window("state <> 'completed'").await;
+    upstream.on_post(&body, [vec![Status(500)]]);
+    upstream.on_lookup([vec![Barrier("go on"), Answer], vec![Answer]]);
+    let setup = with_long_window(case.api(&upstream)).set("BOOKING_TIMEOUT", "20s");
+    let service = setup.set("ABSENT_AFTER", "80s").set("LEASE", "60s").start().await;
+    let lookups = upstream.requests("GET").len();
+    assert_eq!(service.post(&key, &body).prefer("respond-async").await.status, 202);
+    eventually("its lookup hangs", async || upstream.requests("GET").get(lookups).map(drop)).await;
+    sleep_ms(600).await;
+    let lock = case.database.hold_lock("LOCK TABLE idempotency_key").await;
+    upstream.open_barrier("go on");
+    sleep_ms(3000).await;
+    let unlocked_at_ms = jiff::Timestamp::now().as_millisecond();
+    lock.release().await;
+    eventually("it is sent again", async || upstream.posts(&body).get(1).map(drop)).await;
+    case.wait_for_workers().await;
+    let sent_at = "SELECT maybe_sent_until_ms - 300000 AS n FROM idempotency_key";
+    assert!(case.database.number(sent_at).await >= unlocked_at_ms - 500);
 }

@@ -1,6 +1,6 @@
 //! One attempt: a key, its lease, and what was sent so far.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use entity::key::{KeyMarks, Operation, Record};
@@ -48,6 +48,8 @@ pub(super) struct Attempt<'a> {
     /// When this attempt began its last call that may have had an effect. It guards against a
     /// second booking, so only [`Attempt::record_call_in_doubt`] sets it.
     last_sent: Option<BootInstant>,
+    /// When [`BeforeWrite`](super::before_write::BeforeWrite) last let a write go.
+    pub(super) write_checked_at: Mutex<Option<BootInstant>>,
     /// The booking's current reference, if the original one was replaced, for example after its
     /// hold expired.
     pub(super) replacement_reference: Option<String>,
@@ -95,6 +97,7 @@ impl<'a> Attempt<'a> {
             place,
             follow_up: None,
             last_sent: None,
+            write_checked_at: Mutex::default(),
             replacement_reference: None,
             marks: KeyMarks::default(),
             waiting: None,

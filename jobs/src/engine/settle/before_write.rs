@@ -1,6 +1,7 @@
 //! The last check before a write, which covers the lease and the deadline. The adapter makes it once
 //! it has prepared its request, which may take as long as several calls.
 
+use std::sync::PoisonError;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -8,6 +9,7 @@ use async_trait::async_trait;
 use super::attempt::Attempt;
 use crate::booking::WriteCheck;
 use crate::booking::adapter::Fault;
+use crate::process::boot_clock::BootInstant;
 
 /// A duplicate can set or shorten the deadline at any time, but to no less than a second later.
 const REREAD_DEADLINE_AFTER: Duration = Duration::from_millis(500);
@@ -46,7 +48,8 @@ impl WriteCheck for BeforeWrite<'_> {
             self.check_deadline().await?;
         }
         // Enough of the lease must be left to connect. This comes last, because the read may be slow.
-        let Attempt { live_lease, .. } = self.attempt;
+        let Attempt { live_lease, write_checked_at, .. } = self.attempt;
+        *write_checked_at.lock().unwrap_or_else(PoisonError::into_inner) = Some(BootInstant::now());
         match live_lease.remaining() > self.attempt.settings().connect_timeout {
             true => Ok(()),
             false => Err(Fault::LeaseTooShort),
