@@ -3,6 +3,7 @@
 use crate::booking_systems::adapters::{SYSTEMS, Supplier};
 use crate::support::appointment::{Appointment, at};
 use crate::support::prelude::*;
+use crate::support::rooms::{Rooms, ScriptedAction};
 
 tests!(both [
     the_values_before_the_first_call_outlast_a_crash,
@@ -23,6 +24,8 @@ tests!(both [
     the_sandbox_gets_partial_patches,
     a_lookup_tells_what_a_204_has_booked,
     a_lookup_that_lags_or_fails_leaves_the_204_alone,
+    a_lookup_that_cannot_show_the_change_gives_no_differences,
+    a_note_that_differs_in_each_lookup_holds_up_no_change,
 ]);
 
 fn extras() -> Value {
@@ -280,4 +283,28 @@ async fn the_old_values_are_read_anew_while_no_call_is_in_doubt(case: &Case) {
     booked.upstream.on_change([vec![Status(500)], vec![Status(422)]]);
     booked.settle_after_the_window().await;
     change.await.expect_problem(422, "booking-rejected");
+}
+
+async fn a_lookup_that_cannot_show_the_change_gives_no_differences(case: &Case) {
+    let booked = Appointment::book(case).await;
+    booked.change(json!({"quantity": 2})).await;
+    booked.upstream.on_change([applied_with_204()]);
+    booked.upstream.on_lookup([booked.showing(json!({"quantity": 1}))]);
+    assert_eq!(booked.change(json!({"note": "aisle"})).await.get("differences"), None);
+}
+
+async fn a_note_that_differs_in_each_lookup_holds_up_no_change(case: &Case) {
+    let rooms = Rooms::start().await;
+    rooms.on("POST", ScriptedAction::Set(json!({"state": "booked"})));
+    let service = rooms.program(case, "api").start().await;
+    let body = json!({"item_code": "ROOM", "quantity": 1, "reserved_by": "hanako"});
+    let id = service.settle(&case.key(), &body).await.expect_reserved().id();
+    let row = rooms.state().rows[0].clone();
+    for number in 0..60 {
+        let seen = changed(&row, json!({"note": format!("seen {number} times")}));
+        rooms.on("GET", ScriptedAction::Show(vec![seen]));
+    }
+    let _caller = service.patch(&id, &case.key(), "*", &json!({"note": "aisle"})).in_flight();
+    eventually("the change is sent", async || (rooms.calls("PATCH") > 0).then_some(())).await;
+    assert!(rooms.calls("GET") < 40, "{}", rooms.calls("GET"));
 }
