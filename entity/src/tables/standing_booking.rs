@@ -87,6 +87,13 @@ statement!(
     "{INSERT} VALUES ($1, $2, $3, {{now}} + $4) {OR_UPDATE}"
 );
 
+// The job repeats the cancellation of a closed order or of a withdrawal, so their rows stay dismissed.
+statement!(
+    LIST_AGAIN = "list standing booking again",
+    "UPDATE standing_booking SET listed_at_ms = {{now}} WHERE reservation_id = $1 \
+     AND listed_at_ms IS NULL AND closings = 0 AND is_refused = 1"
+);
+
 statement!(
     WAS_REFUSED = "find refused booking",
     "SELECT 1 FROM standing_booking WHERE is_refused = 1 AND reservation_id = $1 AND closings = $2"
@@ -209,6 +216,13 @@ pub async fn store(
     let is_refused = i64::from(is_refused).into();
     let values = vec![reservation_id.into(), closings, is_refused, list_in_ms.into()];
     db.execute(&NOTE, values).await.map(drop)
+}
+
+/// Stores that the system has denied the booking of a cancellation. An operator who has dismissed
+/// an earlier one sees it again.
+pub async fn store_denial(db: &Database, reservation_id: &str) -> Result<(), StoreError> {
+    db.execute(&LIST_AGAIN, vec![reservation_id.into()]).await?;
+    store(db, None, reservation_id, NotCancelledReason::Refused).await
 }
 
 /// Whether a check has recorded a refusal since the order was last closed.

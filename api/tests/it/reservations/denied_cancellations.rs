@@ -10,11 +10,14 @@ tests!(both [
     a_denied_cancellation_gets_502_and_is_listed_until_it_is_cancelled_here,
     a_cancellation_in_doubt_ends_like_an_unsent_one_after_its_wait,
     a_cancellation_from_before_a_move_believes_no_denial,
+    a_denial_after_a_dismissal_is_listed_again,
 ] sqlite [
     the_entry_goes_once_a_repaired_cancellation_succeeds,
     a_denied_order_is_cancelled_once_the_system_shows_it_again,
     without_lookups_a_404_counts_only_after_a_call_in_doubt,
     an_octo_supplier_keeps_its_cancelled_bookings,
+    a_lookup_that_lags_behind_a_new_booking_is_repeated,
+    a_404_that_shows_the_booking_as_cancelled_is_no_denial,
 ]);
 
 const NO_SCHEDULER: (&str, &str) = ("SCHEDULER", "off");
@@ -177,4 +180,29 @@ async fn an_octo_supplier_keeps_its_cancelled_bookings(case: &Case) {
     proxy.redirect_new_connections_to(format!("127.0.0.1:{}", other.gateway.port));
     expect_denial(&service, &id).await;
     assert_eq!(ours.guests(&service).await["hanako"], (1, 0));
+}
+
+async fn a_denial_after_a_dismissal_is_listed_again(case: &Case) {
+    let booked = trusted(case, &[], json!({})).await;
+    case.age_reservations().await;
+    deny(&booked);
+    expect_denial(&booked.service, &booked.id).await;
+    let dismiss = ["attention", "dismiss", &booked.id, "--reason", "seen"];
+    case.jobs(&booked.upstream).arguments(dismiss).run().await.expect_success();
+    assert_eq!(listed(&booked.service).await, [Value::Null; 0]);
+    expect_denial(&booked.service, &booked.id).await;
+}
+
+async fn a_lookup_that_lags_behind_a_new_booking_is_repeated(case: &Case) {
+    let booked = trusted(case, &[], json!({})).await;
+    booked.upstream.on_lookup([vec![Absent(404)], vec![Answer]]);
+    booked.service.delete(&booked.id).await.expect_no_content();
+    assert!(booked.upstream.bookings()[0].cancelled);
+}
+
+async fn a_404_that_shows_the_booking_as_cancelled_is_no_denial(case: &Case) {
+    let booked = trusted(case, &[], json!({})).await;
+    let ended = json!({"booking_id": "1", "reference": booked.id, "status": "cancelled"});
+    booked.upstream.on_lookup([vec![Raw(404, "application/json", &[], ended.to_string())]]);
+    booked.service.delete(&booked.id).await.expect_no_content();
 }
