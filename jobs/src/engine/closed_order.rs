@@ -144,14 +144,17 @@ impl Settler {
     }
 
     /// Checks a closed order for the release job, and cancels its remaining bookings. Returns
-    /// whether it has cancelled one.
-    pub(crate) async fn cancel_order(&self, check: &OrderCheck) -> Result<bool, StoreError> {
+    /// what became of each.
+    pub(crate) async fn cancel_order(
+        &self,
+        check: &OrderCheck,
+    ) -> Result<Vec<CancellationProgress>, StoreError> {
         let left = self.withdraw_and_find_remainder(&check.order).await?;
         let ends =
             join_all(left.confirmed.iter().map(|one| self.cancel_unless_blocked(check, one))).await;
         let bookings = ends.into_iter().collect::<Result<Vec<_>, _>>()?;
         self.store_order_check_result(check, &left, &bookings).await?;
-        Ok(bookings.contains(&CancellationProgress::Cancelled))
+        Ok(bookings)
     }
 
     async fn cancel_unless_blocked(

@@ -23,6 +23,10 @@ tests!(both [
     the_job_grows_to_64_workers_while_a_backlog_drains,
     each_overdue_request_is_looked_up_although_lookups_are_slow: "slow",
     a_401_ends_an_outage_for_the_queue: "slow",
+    each_request_has_its_turn_as_the_probe: "slow",
+    orders_that_fail_in_their_last_minute_starve_no_other: "slow",
+    a_last_minute_does_not_wait_for_all_cancellations: "slow",
+    a_failing_cancellation_is_not_tried_before_each_order: "slow",
     a_lasting_rate_limit_keeps_no_request_in_memory: "slow",
 ] postgres [
     a_deadline_that_passes_during_the_last_check_needs_no_final_check,
@@ -432,4 +436,77 @@ async fn the_job_grows_to_64_workers_while_a_backlog_drains(case: &Case) {
          WHERE lease_until_ms IS NOT NULL AND lease_ended_at_ms IS NULL";
     assert_eq!(case.database.number(leased).await, 64);
     job.kill_9();
+}
+
+/// Otherwise one request whose lookups always fail would keep an outage going.
+async fn each_request_has_its_turn_as_the_probe(case: &Case) {
+    let (upstream, service) = case.start_without_scheduler().await;
+    let bodies = Vec::from_iter((0..12).map(|_| case.body()));
+    hand_over(case, &upstream, &service, &Vec::from_iter(&bodies)).await;
+    upstream.close().await;
+    let _jobs = case.jobs(&upstream).spawn();
+    // The first batch has eight, so only the probes can reach the last one.
+    until_at_least(case, 2, "SELECT min(attempt) AS n FROM idempotency_key").await;
+    upstream.open().await;
+    eventually("all are booked", async || (upstream.bookings().len() == 12).then_some(())).await;
+}
+
+async fn orders_that_fail_in_their_last_minute_starve_no_other(case: &Case) {
+    let upstream = case.upstream_with(false, false).await;
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    let (failing, good) = (case.body(), case.body());
+    hand_over(case, &upstream, &service, &[&[&failing; 30][..], &[&good]].concat()).await;
+    upstream.on_post(&failing, [vec![Status(403)]]);
+    let limit = format!(
+        "UPDATE idempotency_key SET retry_until_ms = {} WHERE unsent_item = '{}'",
+        jiff::Timestamp::now().as_millisecond() + 59_000,
+        failing["item_code"].as_str().unwrap()
+    );
+    case.database.execute(&limit).await;
+    let _jobs = case.jobs(&upstream).set("RECOVERY_CALLS", 4).spawn();
+    upstream.wait_for_booking(&good).await;
+    let given_up = "SELECT count(*) AS n FROM idempotency_key WHERE state = 'released'";
+    assert_eq!(case.database.number(given_up).await, 0);
+}
+
+async fn a_last_minute_does_not_wait_for_all_cancellations(case: &Case) {
+    let upstream = case.upstream_with(false, false).await;
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    let orders = Vec::from_iter((0..30).map(|n| json!({"client_reference": format!("order-{n}")})));
+    for order in &orders {
+        service.post(&case.key(), &changed(&case.body(), order.clone())).await.expect_created();
+    }
+    upstream.close().await;
+    let cancel = async |order| service.request("POST", "/reservations/cancel").json(order).await;
+    together(orders.iter().map(cancel)).await;
+    let urgent = case.body();
+    hand_over(case, &upstream, &service, &[&urgent]).await;
+    let limit = format!(
+        "UPDATE idempotency_key SET retry_until_ms = {} WHERE state = 'in_progress'",
+        jiff::Timestamp::now().as_millisecond() + 59_000
+    );
+    case.database.execute(&limit).await;
+    upstream.on_change([vec![Delay(700), Answer]]);
+    let _jobs = case.jobs(&upstream).set("RECOVERY_CALLS", 2).set("BOOKING_TIMEOUT", "4s").spawn();
+    upstream.wait_for_booking(&urgent).await;
+    assert!(upstream.requests("DELETE").len() < orders.len());
+}
+
+async fn a_failing_cancellation_is_not_tried_before_each_order(case: &Case) {
+    let upstream = case.upstream_with(false, false).await;
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    let room = cancel_and_rebook_in_an_outage(case, &upstream, &service).await;
+    upstream.on_change([vec![Status(403)]]);
+    upstream.open().await;
+    let _jobs = case.jobs(&upstream).spawn();
+    assert!(!is_room_free_at_the_next_booking(&upstream, &room).await);
+    case.wait_for_workers().await;
+    postpone_the_cancellation(case).await;
+    // The job finds the queue empty.
+    sleep_ms(2500).await;
+    let (tries, body) = (upstream.requests("DELETE").len(), case.body());
+    upstream.on_post(&body, [vec![Status(403)], vec![Answer]]);
+    accept(case, &service, None, &[&body]).await;
+    upstream.wait_for_booking(&body).await;
+    assert_eq!(upstream.requests("DELETE").len(), tries);
 }

@@ -8,62 +8,51 @@
 //!    If its worker crashes, it is due when the lease ends.
 //! 2. **Accounts with due requests take turns**, in the order of their names.
 //! 3. **Within an account, the earliest due time goes first.** But due requests in the last minute of
-//!    their own limit go before the others. An item is skipped while its own breaker blocks it.
+//!    their own limit go before the others, except in the turn after one of them has failed. An item
+//!    is skipped while its own breaker blocks it.
 //! 4. **A worker that puts its request back keeps its permit for a second.** That alone bounds the
 //!    calls under a wrong token.
-//! 5. **In an outage of all items, only one request goes, as the probe.** It stops after its lookup,
-//!    if the system has lookups. Any answer, even a 401, ends the outage for the queue.
-//! 6. **Cancellations go first when the queue starts to move**: after an outage, after it was empty,
-//!    and in a new process. Every closed order is then due, and the queue waits for their tries. It
-//!    stops waiting once none has succeeded for `BOOKING_TIMEOUT`.
+//! 5. **In an outage of all items, only one request goes, as the probe.** Accounts take turns at that.
+//!    If the system has lookups, the probe stops after its lookup, and an account's requests take
+//!    turns too. Any answer, even a 401, ends the outage for the queue.
+//! 6. **Cancellations go first when the queue starts to move**, for example after an outage.
+//!    `cancellations.rs` says how long the queue waits for them.
 //!
 //! A pause is no lease. A caller's retry takes the key during it, and so does `overdue.rs`.
 
-use std::collections::VecDeque;
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use entity::database::StoreError;
 use entity::lifecycle::{LeasedKey, QueueChoice};
 use tokio::time::{Instant, sleep_until};
 
+use super::cancellations::{Cancellations, MayGo};
 use super::run::{Ended, NewLease, Run, Work};
 use crate::engine::settle::{AttemptSetup, RETAKE_DELAY};
-use crate::process::boot_clock::BootInstant;
 
 /// What a process remembers of the queue from one run to the next. Clones share it.
 #[derive(Debug, Clone, Default)]
 pub struct QueueMemory(Arc<Mutex<Memory>>);
 
 #[derive(Debug, Default)]
-struct Memory {
+pub(super) struct Memory {
     /// The account that had the last turn.
     last_account: String,
+    /// The accounts of which a request in its last minute has failed since their last turn.
+    failed_in_last_minute: HashSet<String>,
     /// The last attempt has reached the booking system. A breaker stays open if that was only a 401.
     has_reached_system: bool,
     /// No probe begins before this time.
     next_probe_at: Option<Instant>,
-    cancellations: Cancellations,
-}
-
-/// Whether the queue has let the cancellations go first.
-#[derive(Debug, Clone, Copy, Default)]
-enum Cancellations {
-    #[default]
-    Owed,
-    /// They were made due at this time, or the last one has succeeded then.
-    Awaited(BootInstant),
-    Tried,
+    last_probe_account: String,
+    /// Each account's next probe is the first request that is due from this time.
+    next_probe_from_ms: HashMap<String, i64>,
+    pub(super) cancellations: Cancellations,
 }
 
 impl QueueMemory {
-    /// Records that a cancellation has succeeded, so that it is worth waiting for the others.
-    pub(super) fn record_cancellation(&self) {
-        if let Cancellations::Awaited(since) = &mut self.lock().cancellations {
-            *since = BootInstant::now();
-        }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Memory> {
+    pub(super) fn lock(&self) -> MutexGuard<'_, Memory> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -88,47 +77,41 @@ impl Run<'_> {
         if is_outage {
             return self.take_probe().await;
         }
-        if !self.waits_for_cancellations().await? {
-            self.take_by_turns(limit.min(self.room()), Work::Queue).await?;
+        match self.let_cancellations_go_first().await? {
+            MayGo::Nothing => Ok(()),
+            may_go => self.take_by_turns(limit.min(self.room()), may_go).await,
         }
-        Ok(())
     }
 
+    /// One request whose calls always fail must not make every probe, or the outage would never end.
     async fn take_probe(&mut self) -> Result<(), StoreError> {
         let is_early = self.job.queue.lock().next_probe_at > Some(Instant::now());
         if is_early || self.room_for(Work::Probe).is_none() {
             return Ok(());
         }
         // Without lookups, the probe itself may book.
-        if !self.settler.settings().capabilities.lookup && self.waits_for_cancellations().await? {
+        let has_lookups = self.settler.settings().capabilities.lookup;
+        if !has_lookups && self.let_cancellations_go_first().await? == MayGo::Nothing {
             return Ok(());
         }
         self.job.queue.lock().cancellations = Cancellations::Owed;
-        self.take_by_turns(self.room().min(1), Work::Probe).await
-    }
-
-    /// Starts the cancellations that go first, and returns whether the queue must still wait.
-    async fn waits_for_cancellations(&mut self) -> Result<bool, StoreError> {
-        let cancellations = self.job.queue.lock().cancellations;
-        let since = match cancellations {
-            Cancellations::Tried => return Ok(false),
-            Cancellations::Awaited(since) => since,
-            Cancellations::Owed => {
-                self.settler.keys().end_order_pauses().await?;
-                let now = BootInstant::now();
-                self.job.queue.lock().cancellations = Cancellations::Awaited(now);
-                now
+        let mut accounts = Vec::from_iter(self.turns().await?.iter().map(|it| it.account.clone()));
+        let last = self.job.queue.lock().last_probe_account.clone();
+        accounts.sort_by_key(|account| (*account <= last, account.clone()));
+        let skipped_items = &self.permits.items_to_skip();
+        for account in &accounts {
+            let next_from_ms = self.job.queue.lock().next_probe_from_ms.remove(account);
+            for from_ms in next_from_ms.filter(|_| has_lookups).into_iter().chain([0]) {
+                let choice = QueueChoice::Due { account, skipped_items, from_ms };
+                if let Some(claim_ms) = self.start_requests(choice, 1, Work::Probe).await?.pop() {
+                    let mut memory = self.job.queue.lock();
+                    memory.last_probe_account.clone_from(account);
+                    memory.next_probe_from_ms.insert(account.clone(), claim_ms + 1);
+                    return Ok(());
+                }
             }
-        };
-        self.take_cancellations().await?;
-        let waits = self.running(Work::Cancellation) > 0
-            && since.elapsed_ms() < self.settler.settings().timing.booking_timeout_ms;
-        if !waits
-            && let state @ Cancellations::Awaited(_) = &mut self.job.queue.lock().cancellations
-        {
-            *state = Cancellations::Tried;
         }
-        Ok(waits)
+        Ok(())
     }
 
     /// Returns the accounts that may have due requests. The first one has the next turn.
@@ -137,7 +120,7 @@ impl Run<'_> {
             let mut accounts = self.settler.keys().queued_accounts().await?;
             let mut memory = self.job.queue.lock();
             if accounts.is_empty() {
-                memory.cancellations = Cancellations::Owed;
+                memory.cancellations.note_empty_queue();
             }
             let served = accounts.partition_point(|account| account.name <= memory.last_account);
             accounts.rotate_left(served);
@@ -149,15 +132,15 @@ impl Run<'_> {
     }
 
     /// Shares `wanted` permits among the accounts. One that cannot use its share leaves the round.
-    async fn take_by_turns(&mut self, mut wanted: u64, work: Work) -> Result<(), StoreError> {
+    async fn take_by_turns(&mut self, mut wanted: u64, may_go: MayGo) -> Result<(), StoreError> {
         let share = wanted.div_ceil(self.turns().await?.len().max(1) as u64);
         while wanted > 0
             && let Some(mut turn) = self.turns().await?.pop_front()
         {
             let share = share.min(wanted);
-            let taken = self.take_turn(&mut turn, share, work).await?;
+            let taken = self.take_turn(&mut turn, share, may_go).await?;
             wanted -= taken;
-            if taken > 0 && work == Work::Queue {
+            if taken > 0 {
                 self.job.queue.lock().last_account.clone_from(&turn.account);
             }
             if taken == share {
@@ -172,18 +155,21 @@ impl Run<'_> {
         &mut self,
         Turn { account, may_have_last_minute, from_ms }: &mut Turn,
         share: u64,
-        work: Work,
+        may_go: MayGo,
     ) -> Result<u64, StoreError> {
         let skipped_items = &self.permits.items_to_skip();
+        // A few that always fail would otherwise have every permit.
+        let gives_way = may_go == MayGo::All
+            && self.job.queue.lock().failed_in_last_minute.remove(account.as_str());
         let mut taken = 0;
-        if *may_have_last_minute {
+        if *may_have_last_minute && !gives_way {
             let choice = QueueChoice::InLastMinute { account, skipped_items };
-            taken = self.start_requests(choice, share, work).await?.len() as u64;
+            taken = self.start_requests(choice, share, Work::Queue).await?.len() as u64;
             *may_have_last_minute = taken == share;
         }
-        if taken < share {
+        if taken < share && may_go == MayGo::All {
             let choice = QueueChoice::Due { account, skipped_items, from_ms: *from_ms };
-            let claims_ms = self.start_requests(choice, share - taken, work).await?;
+            let claims_ms = self.start_requests(choice, share - taken, Work::Queue).await?;
             taken += claims_ms.len() as u64;
             // No request is due before its claim.
             *from_ms = claims_ms.into_iter().fold(*from_ms, i64::max);
@@ -202,11 +188,20 @@ impl Run<'_> {
         let keys =
             self.settler.keys().take_from_queue(&lease.token, lease.ms, limit, choice).await?;
         let claims_ms = keys.iter().map(|leased| leased.record.created_at_ms).collect();
-        keys.into_iter().for_each(|leased| self.start_request(leased, &lease, work));
+        let is_in_last_minute = matches!(choice, QueueChoice::InLastMinute { .. });
+        for leased in keys {
+            self.start_request(leased, &lease, work, is_in_last_minute);
+        }
         Ok(claims_ms)
     }
 
-    fn start_request(&mut self, leased: LeasedKey, lease: &NewLease, work: Work) {
+    fn start_request(
+        &mut self,
+        leased: LeasedKey,
+        lease: &NewLease,
+        work: Work,
+        is_in_last_minute: bool,
+    ) {
         let is_probe = work == Work::Probe;
         let setup = match is_probe {
             true => AttemptSetup::of_probe(Arc::clone(&self.permits)),
@@ -226,12 +221,11 @@ impl Run<'_> {
                 memory.cancellations = Cancellations::Owed;
                 // The task does not rest, so a run that has nothing else to do ends.
                 memory.next_probe_at = ended.needs_rest.then_some(rests_until);
-                // Only a failed probe uses up a turn. After the others, the booking is still to come.
-                if is_probe {
-                    memory.last_account = account;
-                }
             } else if ended.needs_rest && !is_probe {
                 sleep_until(rests_until).await;
+                if is_in_last_minute {
+                    queue.lock().failed_in_last_minute.insert(account);
+                }
             }
             Ended::Attempt(ended)
         });
