@@ -1,6 +1,7 @@
 //! `reservation-ctl booking`
 
 use std::error::Error;
+use std::sync::atomic::AtomicI64;
 
 use clap::Subcommand;
 use entity::extras::Extras;
@@ -132,6 +133,7 @@ async fn check_and_conclude(
         pace,
         mapping,
         chooses_quantity,
+        longest_lag_ms: AtomicI64::default(),
     };
     let checked = booking_check::run(&check, &items, request.as_ref(), *clash, stop).await;
     let findings = checked.map_err(|wrong| {
@@ -201,7 +203,7 @@ fn format_findings(
     clash: bool,
 ) -> String {
     let Capabilities { idempotent: deduplicates, lookup } = settings.capabilities;
-    let duties = has_own_protocol.then(|| findings.duties(lookup));
+    let duties = has_own_protocol.then(|| findings.duties());
     let repetitions = match deduplicates {
         true => "how long the system recognises a repeated request",
         false => "a repeated booking: the settings claim no deduplication, so none was sent",

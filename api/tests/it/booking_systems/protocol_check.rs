@@ -20,6 +20,9 @@ tests!(sqlite [
     each_duty_is_tested_or_named_as_not_verified,
     a_system_that_ignores_the_key_of_a_change_earns_no_deduplication,
     a_stored_response_to_a_repeated_change_passes_but_a_refusal_fails,
+    a_lookup_that_lags_hides_no_undone_change,
+    without_lookups_a_change_shows_a_revived_booking,
+    a_patch_that_erases_the_guest_earns_no_changes,
     a_system_that_books_again_after_a_cancellation_earns_no_deduplication,
     a_declared_setting_that_cannot_be_verified_is_no_ok,
     a_run_without_deduplication_shows_the_way_and_does_not_award_it,
@@ -190,7 +193,7 @@ async fn each_duty_is_tested_or_named_as_not_verified(case: &Case) {
     let numbers = section.lines().filter_map(|line| line.split_once(". ")?.0.parse::<u8>().ok());
     let duties = Vec::from_iter(numbers.map(|number| format!("duty {number}")));
     assert!(duties.len() >= 13, "{duties:?}");
-    for (is_best, expected) in [(true, &["duty 1", "duty 9"][..]), (false, &[])] {
+    for (is_best, expected) in [(true, &["duty 9"][..]), (false, &[])] {
         let upstream = system(case, is_best, is_best).await;
         if !is_best {
             upstream.on_change([vec![Status(422)], vec![Answer]]);
@@ -219,6 +222,7 @@ async fn a_system_that_ignores_the_key_of_a_change_earns_no_deduplication(case: 
         let exit = check(case.jobs(&upstream).set("BOOKING_IDEMPOTENT", false)).await;
         let stdout = &exit.expect_success().stdout;
         assert!(stdout.contains("misses duty 9") && !stdout.contains("seems"), "{stdout}");
+        assert!(!stdout.contains("Tested in full"), "{stdout}");
     }
 }
 
@@ -416,4 +420,48 @@ async fn a_url_that_ends_in_bookings_gets_a_hint(case: &Case) {
     assert!(program().arguments(["booking", "check"]).run().await.stdout.contains(HINT));
     upstream.on_post(&item(), [vec![Status(404)]]);
     expect_failure(&check(program()).await, &[HINT]);
+}
+
+async fn a_lookup_that_lags_hides_no_undone_change(case: &Case) {
+    let upstream = system(case, true, true).await;
+    upstream.on_lookup([vec![Answer], vec![Delay(2000), Answer], vec![Answer]]);
+    let no_content = vec![Raw(204, "text/plain", &[], String::new())];
+    let changes = std::iter::repeat_n(vec![Answer], 6);
+    upstream.on_change(changes.chain([no_content.clone(), no_content, vec![Answer]]));
+    let show_late = async {
+        let last = async || upstream.requests("PATCH").into_iter().nth(7);
+        let reference = eventually("the last change arrives", last).await.body["reference"].clone();
+        sleep_ms(300).await;
+        upstream.edit(reference.as_str().unwrap(), |it| it.details["note"] = FIRST_NOTE.into());
+    };
+    let (exit, ()) = tokio::join!(check(case.jobs(&upstream)), show_late);
+    expect_failure(&exit, &["has undone a later change"]);
+}
+
+async fn without_lookups_a_change_shows_a_revived_booking(case: &Case) {
+    let upstream = system(case, true, false).await;
+    upstream.on_post(&item(), [vec![Answer], vec![Answer], vec![Barrier("revived"), Answer]]);
+    let revive = async {
+        let third = async || upstream.posts(&item()).into_iter().nth(2);
+        let reference = eventually("the last copy arrives", third).await.body["reference"].clone();
+        upstream.edit(reference.as_str().unwrap(), |booking| booking.cancelled = false);
+        upstream.open_barrier("revived");
+    };
+    let (exit, ()) = tokio::join!(check(case.jobs(&upstream)), revive);
+    expect_failure(&exit, &["after the cancellation has booked again"]);
+    assert!(upstream.bookings()[0].cancelled);
+}
+
+async fn a_patch_that_erases_the_guest_earns_no_changes(case: &Case) {
+    let upstream = system(case, false, true).await;
+    upstream.on_change([vec![Barrier("erased"), Answer], vec![Answer]]);
+    let erase = async {
+        let change =
+            eventually("a change arrives", async || upstream.requests("PATCH").pop()).await;
+        let reference = change.body["reference"].as_str().unwrap();
+        upstream.edit(reference, |booking| booking.details["reserved_by"] = Value::Null);
+        upstream.open_barrier("erased");
+    };
+    let (exit, ()) = tokio::join!(check(case.jobs(&upstream)), erase);
+    expect_failure(&exit, &["no longer shows its `reserved_by`"]);
 }

@@ -36,7 +36,11 @@ async fn the_readme_claims_no_deduplication(_: &Case) {
         let text = std::fs::read_to_string(path).unwrap();
         let commands = Vec::from_iter(text.lines().filter(|it| it.contains("BOOKING_URL=$system")));
         assert!(!commands.is_empty(), "{readme}");
-        assert!(commands.iter().all(|it| !it.contains("BOOKING_IDEMPOTENT")), "{commands:?}");
+        let claims =
+            |line: &&str| line.replace("BOOKING_IDEMPOTENT=$unique ", "").contains("IDEMPOTENT");
+        assert!(!commands.iter().any(claims), "{commands:?}");
+        let values = Vec::from_iter(text.lines().filter(|line| line.starts_with("unique=")));
+        assert_eq!(values, ["unique=false"], "{readme}");
     }
 }
 

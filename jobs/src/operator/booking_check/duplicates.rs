@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::output::{describe_result, print_step};
-use super::trial::TrialBooking;
+use super::trial::{TrialBooking, new_key};
 use super::{BookingCheck, CheckFindings};
-use crate::booking::Booking;
 use crate::booking::adapter::{Fault, Lookup, WriteReply};
+use crate::booking::{Booking, Context};
 
 pub(super) const RETURN_FIRST_BOOKING: &str = "answer a repeated reference with its first booking, \
      also while the first request still runs, or set BOOKING_IDEMPOTENT=false";
@@ -64,8 +64,10 @@ impl BookingCheck<'_> {
         trial.record_booking_id(&result);
         trial.ids.retain(|id| !first_ids.contains(id) && !trial.cancelled_ids.contains(id));
         trial.may_have_unnamed_copy = !trial.ids.is_empty() || may_have_booked_anew(&result);
-        let is_active = self.settings.capabilities.lookup
-            && matches!(self.look_up(trial).await, Lookup::Found(_));
+        let is_active = (self.settings.capabilities.lookup
+            && matches!(self.look_up(trial).await, Lookup::Found(_)))
+            || (matches!(result, WriteReply::Done { .. })
+                && self.change_shows_booking(trial).await);
         let what = if is_active || !trial.ids.is_empty() {
             "has booked again"
         } else if trial.may_have_unnamed_copy {
@@ -77,6 +79,14 @@ impl BookingCheck<'_> {
             "a repeated POST after the cancellation {what}; keep a cancelled booking, and answer \
              with it, or set BOOKING_IDEMPOTENT=false"
         ))
+    }
+
+    /// The response to a repetition may be a stored one, and a lookup may lag or be missing. But a
+    /// `PATCH` under a new key shows an active booking only if there is one.
+    async fn change_shows_booking(&self, trial: &TrialBooking) -> bool {
+        let context = Context { named: &["quantity"], ..trial.context() };
+        let reply = self.system.change(&context, &new_key(), &trial.details).await;
+        matches!(reply, WriteReply::Done { result, .. } if result.booking_id.is_some())
     }
 
     /// A proxy may send a request twice. The engine believes a refusal if a lookup then finds

@@ -1,5 +1,5 @@
-//! Accounts for each duty of `docs/connect/protocol.md`: the check has tested all of it, or says
-//! what to look for in the system's code.
+//! Accounts for each duty of `docs/connect/protocol.md`: the system has passed a test of it, or the
+//! check says what to look for in the system's code.
 
 use super::CheckFindings;
 use super::repeated_change::RepeatedChange;
@@ -12,9 +12,9 @@ pub(crate) struct Duties {
 }
 
 impl CheckFindings {
-    pub(crate) fn duties(&self, has_lookups: bool) -> Duties {
+    pub(crate) fn duties(&self) -> Duties {
         let duties = [
-            (has_lookups, "that each route finds a booking only by `reference`, compared as text"),
+            (false, "that each route finds a booking only by `reference`, compared as text"),
             (
                 false,
                 "that no error path, such as a failed query, sends the 404 with our `reference`",
@@ -35,7 +35,7 @@ impl CheckFindings {
             ),
             (false, "that DELETE keeps the row as `cancelled`, and no PATCH or POST revives it"),
             (
-                self.repeated_change != RepeatedChange::NotTested,
+                self.repeated_change == RepeatedChange::HasNoEffect,
                 "that PATCH stores its Idempotency-Key with the change, and skips a known one",
             ),
             (false, "that no job purges a past booking sooner than the service may be stopped"),

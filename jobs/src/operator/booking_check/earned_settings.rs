@@ -46,7 +46,7 @@ impl CheckFindings {
     fn way_to_deduplication(&self, settings: &SettleSettings) -> String {
         let finding = match &self.repeated_change {
             RepeatedChange::HasNoEffect => {
-                "The system seems to deduplicate, because it has recognised a repeated PATCH.\n"
+                "The system seems to deduplicate a PATCH. That says nothing about a POST.\n"
             }
             RepeatedChange::Fails(why) => {
                 &format!("The system misses duty 9: {why}. First {APPLY_ONCE}.\n")

@@ -1,5 +1,6 @@
 //! The lookups with which the steps verify their calls.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use entity::tables::reservation::Details;
@@ -83,6 +84,9 @@ impl BookingCheck<'_> {
             if waits {
                 left_ms = left_ms.min(APPROVAL_TIMEOUT_MS - began.elapsed_ms());
                 pause_ms = pause_ms.min(3_000);
+            }
+            if wanted(&found) {
+                self.longest_lag_ms.fetch_max(began.elapsed_ms(), Ordering::Relaxed);
             }
             if wanted(&found)
                 || left_ms <= 0

@@ -18,6 +18,8 @@ mod repeated_change;
 mod simpler_requests;
 mod trial;
 
+use std::sync::atomic::AtomicI64;
+
 use entity::extras::Extras;
 use entity::tables::reservation::Details;
 use program::{StopSignal, Stopped};
@@ -178,6 +180,8 @@ pub(crate) struct BookingCheck<'a> {
     pub(crate) mapping: Option<&'a Mapping>,
     /// The user has not named the quantity, so the check may lower it.
     pub(crate) chooses_quantity: bool,
+    /// The longest time until a lookup has shown one of the check's writes.
+    pub(crate) longest_lag_ms: AtomicI64,
 }
 
 impl BookingCheck<'_> {
