@@ -149,6 +149,10 @@ impl DeliverWebhooks {
                 }
             }
         }
+        let called = self.called.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        for receiver in called.into_values().filter_map(|client| client.receiver.ok()) {
+            receiver.finish_bodies().await;
+        }
         failed.map_or(Ok(report), Err)
     }
 

@@ -24,7 +24,7 @@ const FLOW_GAP: Duration = Duration::from_millis(500);
 const BODY_TIMEOUT: Duration = Duration::from_millis(500);
 const MAX_BODY_BYTES: usize = 64 << 10;
 /// A receiver that delays every body must not use up our file descriptors.
-const MAX_OPEN_BODIES: usize = 64;
+const MAX_OPEN_BODIES: u8 = 64;
 
 #[derive(Debug)]
 pub(super) struct Connections {
@@ -39,7 +39,7 @@ impl Default for Connections {
         Self {
             quick_response_at: Mutex::default(),
             slow_calls: Arc::default(),
-            open_bodies: Arc::new(Semaphore::new(MAX_OPEN_BODIES)),
+            open_bodies: Arc::new(Semaphore::new(MAX_OPEN_BODIES.into())),
         }
     }
 }
@@ -64,8 +64,9 @@ impl Connections {
 
     /// Only a connection whose response was read to its end is used again. The call does not wait
     /// for that, because many receivers do their work between the head and the end of the body.
-    pub(super) fn discard_body(&self, mut response: Response) {
-        let Ok(permit) = Arc::clone(&self.open_bodies).try_acquire_owned() else { return };
+    /// Some stop that work if we hang up, so it does wait while too many bodies are open.
+    pub(super) async fn discard_body(&self, mut response: Response) {
+        let Ok(permit) = Arc::clone(&self.open_bodies).acquire_owned().await else { return };
         tokio::spawn(timeout(BODY_TIMEOUT, async move {
             let _permit = permit;
             let mut bytes = 0;
@@ -75,6 +76,11 @@ impl Connections {
                 bytes += chunk.len();
             }
         }));
+    }
+
+    /// Waits until the open bodies have ended, so that the process may exit.
+    pub(super) async fn finish_bodies(&self) {
+        drop(self.open_bodies.acquire_many(MAX_OPEN_BODIES.into()).await);
     }
 
     fn quick_response_at(&self) -> MutexGuard<'_, Option<BootInstant>> {

@@ -86,6 +86,10 @@ impl Receiver {
         Self { client: self.client.clone(), connections: Arc::clone(&self.connections), webhook }
     }
 
+    pub(crate) async fn finish_bodies(&self) {
+        self.connections.finish_bodies().await;
+    }
+
     /// Sends an event once.
     pub(crate) async fn send(&self, event: &Event) -> ReceiverResponse {
         let Event {
@@ -134,7 +138,10 @@ impl Receiver {
                     502..=504 => DeliveryVerdict::GatewayError,
                     _ => DeliveryVerdict::Failed,
                 };
-                self.connections.discard_body(response);
+                // Any other response may pause the webhook, and further calls go out meanwhile.
+                if matches!(verdict, DeliveryVerdict::Delivered | DeliveryVerdict::Failed) {
+                    self.connections.discard_body(response).await;
+                }
                 ReceiverResponse { text: status.as_u16().to_string(), verdict }
             }
             Err(error) if error.is_timeout() => failed("no answer in time"),

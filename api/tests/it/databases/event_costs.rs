@@ -90,6 +90,10 @@ async fn a_body_that_comes_late_holds_no_call(case: &Case) {
     deliver_all(case, &case.database).await;
     // 16 calls can overlap with 16 whose end the receiver has not noticed yet.
     assert!(receiver.most_open() > 32, "{} connections at most", receiver.most_open());
+    // A receiver may stop its work if we hang up, so none is cut short, not even by the exit.
+    let all = async || Some(receiver.stalls()).filter(|stalls| stalls.len() >= 600);
+    let shortest = eventually("all have ended", all).await.into_iter().min().unwrap();
+    assert!(shortest.as_millis() >= 400, "{shortest:?}");
 }
 
 async fn a_receiver_with_one_worker_gets_each_event_once(case: &Case) {

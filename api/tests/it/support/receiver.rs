@@ -44,6 +44,7 @@ struct Inner {
     given_up: AtomicUsize,
     connections: AtomicUsize,
     most_open: AtomicUsize,
+    stalls: Mutex<Vec<std::time::Duration>>,
     /// Each open connection holds a permit.
     workers: Semaphore,
     server: mock::Server,
@@ -60,6 +61,7 @@ impl Receiver {
             given_up: AtomicUsize::new(0),
             connections: AtomicUsize::new(0),
             most_open: AtomicUsize::new(0),
+            stalls: Mutex::default(),
             workers: Semaphore::new(WORKERS),
             server: mock::Server::default(),
         }));
@@ -112,7 +114,11 @@ impl Receiver {
                 }
                 ReceiverAction::Stall(head) => {
                     let head = format!("HTTP/1.1 {head}\r\nContent-Length: 2\r\n\r\n");
+                    let began = std::time::Instant::now();
                     _ = wire.write(head.as_bytes()).await;
+                    _ = wire.read(UnframedBody::Empty).await;
+                    self.0.stalls.lock().unwrap().push(began.elapsed());
+                    return;
                 }
                 ReceiverAction::Drop => return,
                 ReceiverAction::Hang => {
@@ -169,6 +175,11 @@ impl Receiver {
 
     pub fn connections(&self) -> usize {
         self.0.connections.load(Ordering::Relaxed)
+    }
+
+    /// How long the sender has waited for each body that never came.
+    pub fn stalls(&self) -> Vec<std::time::Duration> {
+        self.0.stalls.lock().unwrap().clone()
     }
 
     /// The most connections that were open at the same time.
