@@ -29,7 +29,9 @@ pub fn check(path: &Path, bytes: &[u8]) -> Result<(), String> {
 /// and spaces of a word processor.
 fn count_begin_lines(bytes: &[u8]) -> usize {
     let text = String::from_utf8_lossy(bytes).replace('\0', "");
-    let is_end_of_line = |rest: &str| !rest.trim_start().starts_with(char::is_alphanumeric);
+    let is_end_of_line = |rest: &str| {
+        !rest.trim_start().starts_with(|c: char| c.is_alphanumeric() || "\"'`.,)".contains(c))
+    };
     text.split(['\r', '\n'])
         // People disable a certificate by making comments of its lines.
         .filter(|line| !line.trim_start_matches(['\u{feff}', ' ', '\t']).starts_with('#'))
@@ -42,8 +44,16 @@ fn count_begin_lines(bytes: &[u8]) -> usize {
 /// Checks a file that a library reads by itself. That library reports an unreadable file, and a
 /// pipe keeps its content for it.
 pub(crate) fn check_path(path: &Path) -> Result<(), String> {
-    let bytes = path.is_file().then(|| program::settings_file::read(path).ok()).flatten();
-    bytes.map_or(Ok(()), |bytes| check(path, &bytes))
+    read(path).map_or(Ok(()), |bytes| check(path, &bytes))
+}
+
+fn read(path: &Path) -> Option<Vec<u8>> {
+    path.is_file().then(|| program::settings_file::read(path).ok()).flatten()
+}
+
+/// A folder of CAs may also have keys and notes. A certificate has the word in two lines.
+fn has_certificate(bytes: &[u8]) -> bool {
+    String::from_utf8_lossy(bytes).replace('\0', "").matches("CERTIFICATE").count() > 1
 }
 
 /// Checks `SSL_CERT_FILE` and the files in `SSL_CERT_DIR`, which every HTTP client reads.
@@ -55,6 +65,7 @@ pub fn check_trusted_cas() -> Result<(), String> {
     let folders = std::env::var_os("SSL_CERT_DIR").unwrap_or_default();
     let entries = std::env::split_paths(&folders).flat_map(std::fs::read_dir).flatten().flatten();
     let paths = entries.map(|entry| entry.path());
+    let paths = paths.filter(|path| read(path).is_some_and(|bytes| has_certificate(&bytes)));
     file.into_iter().chain(paths.map(|path| ("SSL_CERT_DIR", path))).try_for_each(
         |(variable, path)| check_path(&path).map_err(|flaw| format!("{variable}: {flaw}")),
     )
@@ -86,12 +97,19 @@ mod tests {
     }
 
     #[test]
+    fn a_note_in_a_folder_of_cas_is_no_certificate() {
+        assert!(!has_certificate(b"Each file begins with -----BEGIN CERTIFICATE-----"));
+        assert!(has_certificate(ONE.as_bytes()));
+    }
+
+    #[test]
     fn a_file_of_which_rustls_reads_every_certificate_passes() {
         for text in [
             String::new(),
             format!("{ONE}\n{}", ONE.replace("CERT", "TRUSTED CERT")),
             format!("{ONE}\n{}", ONE.replace("CATE", "CATE REQUEST")),
             format!("Copy from BEGIN CERTIFICATE on.\n{ONE}"),
+            format!("Copy from \"BEGIN CERTIFICATE\" on.\n{ONE}"),
             format!("{ONE}\n{ONE}\n").replace('\n', "\r\n"),
             format!("{ONE}\n{ONE}\n").replace('\n', "\r"),
             format!("\u{feff}Bag Attributes\n    friendlyName: 予約\n{ONE}\n"),

@@ -74,8 +74,11 @@ impl Preference {
 /// value of a well-formed preference may be any text.
 fn mentions(element: &str, name: &str) -> bool {
     split_outside_quotes(element, ';')
-        .map(|part| parse_preference(part).map_or(part, |(its_name, _)| its_name))
-        .flat_map(|text| text.split(|c: char| !c.is_ascii_alphanumeric() && !"-_.".contains(c)))
+        .map(|part| match parse_preference(part) {
+            Some((its_name, _)) if !its_name.eq_ignore_ascii_case("prefer") => its_name,
+            Some(_) | None => part,
+        })
+        .flat_map(|text| text.split(|c: char| !c.is_ascii_alphanumeric() && !"-_.+".contains(c)))
         .any(|word| word.replace('_', "-").eq_ignore_ascii_case(name))
 }
 
@@ -151,7 +154,7 @@ mod tests {
             (&["RESPOND-ASYNC;foo=\"a,b\"; bar, wait=3;x"], Some(3), true),
             (&["wait=1, wait=2"], Some(1), false),
             (&["wait=1", "wait=x"], Some(1), false),
-            (&["odata.wait=x, no-wait, then=wait"], None, false),
+            (&["odata.wait=x, no-wait, x+wait=1, then=wait"], None, false),
             (&["wait=99999999999999999999999"], Some(u64::MAX), false),
             (&["foo=\"wait=1, respond-async\", wait=7"], Some(7), false),
             (&["foo=\"a\\\", respond-async\", wait=7"], Some(7), false),
@@ -183,6 +186,7 @@ mod tests {
             ("'retry-for=600'", Err(())),
             ("Prefer: respond-async, retry-for=600", Err(())),
             ("retry-for=600; respond-async", Err(())),
+            ("Prefer=\"respond-async, retry-for=600\"", Err(())),
             ("respond_async", Err(())),
             ("respond-async=no, respond-async", Err(())),
             ("wait=1.5, wait=2", Err(())),
