@@ -89,9 +89,9 @@ statement!(
 
 // The job repeats the cancellation of a closed order or of a withdrawal, so their rows stay dismissed.
 statement!(
-    LIST_AGAIN = "list standing booking again",
+    LIST_NOW = "list standing booking now",
     "UPDATE standing_booking SET listed_at_ms = {{now}} WHERE reservation_id = $1 \
-     AND listed_at_ms IS NULL AND closings = 0 AND is_refused = 1"
+     AND (listed_at_ms > {{now}} OR (listed_at_ms IS NULL AND closings = 0 AND is_refused = 1))"
 );
 
 statement!(
@@ -218,10 +218,10 @@ pub async fn store(
     db.execute(&NOTE, values).await.map(drop)
 }
 
-/// Stores that the system has denied the booking of a cancellation. An operator who has dismissed
-/// an earlier one sees it again.
+/// Stores that the system has denied the booking of a cancellation. An operator sees it
+/// immediately, even after dismissing an earlier one.
 pub async fn store_denial(db: &Database, reservation_id: &str) -> Result<(), StoreError> {
-    db.execute(&LIST_AGAIN, vec![reservation_id.into()]).await?;
+    db.execute(&LIST_NOW, vec![reservation_id.into()]).await?;
     store(db, None, reservation_id, NotCancelledReason::Refused).await
 }
 

@@ -1713,6 +1713,14 @@ SELECT reservation_id, listed_at_ms, is_refused, (SELECT account FROM reservatio
   AND (SELECT status FROM reservation
   WHERE id COLLATE "C" = reservation_id) = 'confirmed' ORDER BY is_refused DESC, listed_at_ms, reservation_id LIMIT $1;
 
+-- entity::tables::standing_booking::LIST_NOW
+UPDATE standing_booking
+  SET listed_at_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  WHERE reservation_id = $1
+  AND (listed_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint OR (listed_at_ms IS NULL
+  AND closings = 0
+  AND is_refused = 1));
+
 -- entity::tables::standing_booking::NOTE
 INSERT INTO standing_booking (reservation_id, closings, is_refused, listed_at_ms) VALUES ($1, $2, $3, (date_part('epoch', statement_timestamp()) * 1000)::bigint + $4)
   ON CONFLICT (reservation_id) DO UPDATE

@@ -1607,6 +1607,14 @@ SELECT reservation_id, listed_at_ms, is_refused, (SELECT account FROM reservatio
   AND (SELECT status FROM reservation
   WHERE id = reservation_id) = 'confirmed' ORDER BY is_refused DESC, listed_at_ms, reservation_id LIMIT $1;
 
+-- entity::tables::standing_booking::LIST_NOW
+UPDATE standing_booking
+  SET listed_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  WHERE reservation_id = $1
+  AND (listed_at_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER) OR (listed_at_ms IS NULL
+  AND closings = 0
+  AND is_refused = 1));
+
 -- entity::tables::standing_booking::NOTE
 INSERT INTO standing_booking (reservation_id, closings, is_refused, listed_at_ms) VALUES ($1, $2, $3, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4)
   ON CONFLICT (reservation_id) DO UPDATE

@@ -165,7 +165,7 @@ impl Upstream {
         self.memory().changes = scripts.into_iter().collect();
     }
 
-    /// From now on, a PATCH with a known key has no effect.
+    /// From now on, a PATCH with a known key has no effect, and one of a cancelled booking gets 404.
     pub fn apply_each_change_once(&self) {
         self.memory().change_keys = Some(HashSet::new());
     }

@@ -182,7 +182,10 @@ fn carry_out(
     let found = match request.method.as_str() {
         "GET" => at_arrival.filter(|b| upstream.inner().looks_up && !b.cancelled),
         "DELETE" => at_arrival.filter(|b| !b.cancelled),
-        _ => find(upstream, request),
+        _ => {
+            let is_strict = upstream.memory().change_keys.is_some();
+            find(upstream, request).filter(|b| !(is_strict && b.cancelled))
+        }
     };
     found.map_or_else(|| (404, no_such_booking(request)), |booking| (200, to_json(&booking)))
 }

@@ -64,10 +64,12 @@ impl BookingCheck<'_> {
         trial.record_booking_id(&result);
         trial.ids.retain(|id| !first_ids.contains(id) && !trial.cancelled_ids.contains(id));
         trial.may_have_unnamed_copy = !trial.ids.is_empty() || may_have_booked_anew(&result);
-        let is_active = (self.settings.capabilities.lookup
-            && matches!(self.look_up(trial).await, Lookup::Found(_)))
-            || (matches!(result, WriteReply::Done { .. })
-                && self.change_shows_booking(trial).await);
+        let is_active = match self.settings.capabilities.lookup {
+            true => matches!(self.look_up_after_lag(trial).await, Lookup::Found(_)),
+            false => {
+                matches!(result, WriteReply::Done { .. }) && self.change_shows_booking(trial).await
+            }
+        };
         let what = if is_active || !trial.ids.is_empty() {
             "has booked again"
         } else if trial.may_have_unnamed_copy {
@@ -81,8 +83,8 @@ impl BookingCheck<'_> {
         ))
     }
 
-    /// The response to a repetition may be a stored one, and a lookup may lag or be missing. But a
-    /// `PATCH` under a new key shows an active booking only if there is one.
+    /// The response to a repetition may be a stored one. But a `PATCH` under a new key shows an active
+    /// booking only if there is one.
     async fn change_shows_booking(&self, trial: &TrialBooking) -> bool {
         let context = Context { named: &["quantity"], ..trial.context() };
         let reply = self.system.change(&context, &new_key(), &trial.details).await;

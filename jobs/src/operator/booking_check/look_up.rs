@@ -110,6 +110,14 @@ impl BookingCheck<'_> {
         }
     }
 
+    /// Looks up after a write that should have had no effect. A lookup that lags would show the same,
+    /// so it waits twice as long as any has lagged.
+    pub(super) async fn look_up_after_lag(&self, trial: &TrialBooking) -> Lookup {
+        let lag_ms = self.longest_lag_ms.load(Ordering::Relaxed);
+        tokio::time::sleep(Duration::from_millis(2 * lag_ms.unsigned_abs())).await;
+        self.look_up(trial).await
+    }
+
     /// Advises on a system with our protocol whose lookups find nothing. Without lookups, the service
     /// repeats a request to learn its outcome, so a wrong claim of deduplication books many times.
     fn advice_if_never_found(&self) -> String {

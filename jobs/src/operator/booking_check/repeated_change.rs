@@ -1,8 +1,5 @@
 //! Tests that a system with our own protocol applies a `PATCH` once per key (duty 9).
 
-use std::sync::atomic::Ordering;
-use std::time::Duration;
-
 use entity::tables::reservation::Details;
 
 use super::BookingCheck;
@@ -81,13 +78,10 @@ impl BookingCheck<'_> {
         {
             seen.push(result.shown);
         }
-        if self.settings.capabilities.lookup {
-            // No value tells a lookup that lags from a repetition that had no effect.
-            let lag_ms = self.longest_lag_ms.load(Ordering::Relaxed);
-            tokio::time::sleep(Duration::from_millis(2 * lag_ms.unsigned_abs())).await;
-            if let Lookup::Found(booking) = self.look_up(trial).await {
-                seen.push(booking.shown);
-            }
+        if self.settings.capabilities.lookup
+            && let Lookup::Found(booking) = self.look_up_after_lag(trial).await
+        {
+            seen.push(booking.shown);
         }
         seen
     }
