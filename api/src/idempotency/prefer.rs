@@ -48,7 +48,8 @@ impl Preference {
     fn read(&mut self, name: &str, element: &str) -> Option<()> {
         let (_, value) = parse_preference(element).filter(|it| it.0.eq_ignore_ascii_case(name))?;
         match name {
-            "wait" => self.wait_s = Some(parse_seconds(&value)?),
+            // A caller may compute it from its own deadline. Without it, only the response's time differs.
+            "wait" => self.wait_s = parse_seconds(&value),
             "respond-async" => self.respond_async = value.is_empty().then_some(true)?,
             _ => {
                 let seconds = parse_seconds(&value).filter(|seconds| *seconds > 0)?;
@@ -154,6 +155,8 @@ mod tests {
             (&["RESPOND-ASYNC;foo=\"a,b\"; bar, wait=3;x"], Some(3), true),
             (&["wait=1, wait=2"], Some(1), false),
             (&["wait=1", "wait=x"], Some(1), false),
+            (&["wait=1.5, wait=2"], None, false),
+            (&["wait=-1, respond-async"], None, true),
             (&["odata.wait=x, no-wait, x+wait=1, then=wait"], None, false),
             (&["wait=99999999999999999999999"], Some(u64::MAX), false),
             (&["foo=\"wait=1, respond-async\", wait=7"], Some(7), false),
@@ -171,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn our_preferences_are_read_or_refused_but_never_ignored() {
+    fn a_preference_that_cannot_be_read_is_refused() {
         for (line, expected) in [
             ("respond-async", Ok(None)),
             ("respond-async, retry-for=600", Ok(Some(600))),
@@ -189,8 +192,7 @@ mod tests {
             ("Prefer=\"respond-async, retry-for=600\"", Err(())),
             ("respond_async", Err(())),
             ("respond-async=no, respond-async", Err(())),
-            ("wait=1.5, wait=2", Err(())),
-            ("wait", Err(())),
+            ("wait=5 s", Err(())),
             ("retry-for", Err(())),
             ("retry-for=", Err(())),
             ("retry-for=0", Err(())),

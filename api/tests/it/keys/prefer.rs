@@ -256,6 +256,8 @@ async fn preferences_combine_and_the_response_lists_the_applied_ones(case: &Case
         (&["respond-async, wait=1"], 202, Some("respond-async, wait=1")),
         (&["wait=1", "respond-async"], 202, Some("respond-async, wait=1")),
         (&["respond-async, wait=600"], 202, Some("respond-async, wait=2")),
+        (&["wait=x"], 409, None),
+        (&["wait"], 409, None),
         (&["handling=lenient, return=minimal"], 409, None),
     ];
     check_duplicates(case, &service, &upstream, table).await;
@@ -298,7 +300,6 @@ async fn a_preference_that_cannot_be_read_gets_400(case: &Case) {
         "respond-async\u{a0}retry-for=5",
         "\"respond-async, retry-for=5\"",
         "Prefer: respond-async, retry-for=5",
-        "wait=x",
     ] {
         post(prefer).await.expect_problem(400, "request-invalid");
     }
