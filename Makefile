@@ -143,7 +143,7 @@ chaos: build ## break everything at random and compare (SECONDS=60 MAX_FAULTS=10
 		TEST_PROGRAMS=$(abspath $(PROGRAMS)) $(if $(filter sqlite,$(DB)),,.ci/with-postgres) cargo test -q -p api --test chaos -- --nocapture --test-threads=1 $(DB)
 
 accepted: build ## 1,000 requests with 202 through a deploy, a crash and six outages (fifteen minutes; needs PostgreSQL's server programs)
-	cargo test -q -p api --test chaos accepted -- --ignored --nocapture
+	cargo test -q --workspace --test chaos accepted -- --ignored --nocapture
 
 package: ## build the Debian package (needs cargo-deb; it is installed)
 	cargo deb --version 2>/dev/null | grep -qx 'cargo-deb $(CARGO_DEB_VERSION)' || \
