@@ -67,7 +67,7 @@ def follow(language: str, service: Service, folder: Path) -> None:
 
     # The request books, but the program gives up. Its advice must name the limit, and lead to that booking.
     with_key = "\n".join([*compile_, "key=a-key-that-was-saved", start])
-    done, _ = run(p.then(p.forward_only, p.problem(503, "outcome-pending", "same_key", 301)), script=with_key)
+    done, _ = run(p.then(p.forward_only, p.problem(503, "outcome-pending", "same_key", 601)), script=with_key)
     assert done.returncode != 0 and "KEY_RETENTION" in done.stderr and "book twice" in done.stderr, done
     done, _ = run(script=with_key)
     booked = [event["booking"]["reference"] for event in service.events("booked")]
