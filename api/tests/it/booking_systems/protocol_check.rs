@@ -20,8 +20,8 @@ tests!(sqlite [
     each_duty_is_tested_or_named_as_not_verified,
     a_system_that_ignores_the_key_of_a_change_earns_no_deduplication,
     a_stored_response_to_a_repeated_change_passes_but_a_refusal_fails,
-    a_lookup_that_lags_hides_no_undone_change,
-    without_lookups_a_change_shows_a_revived_booking,
+    a_lookup_that_lags_hides_no_undone_change: "slow",
+    a_revived_booking_earns_no_deduplication,
     a_patch_that_erases_the_guest_earns_no_changes,
     a_system_that_books_again_after_a_cancellation_earns_no_deduplication,
     a_declared_setting_that_cannot_be_verified_is_no_ok,
@@ -245,19 +245,24 @@ async fn a_system_that_books_again_after_a_cancellation_earns_no_deduplication(c
         expect_failure(&exit, &["a repeated POST after the cancellation"]);
         expect_named_as_left(&exit, left);
     }
+}
 
-    // This system gives the same id out again, so only a lookup shows the new booking.
-    let upstream = system(case, true, true).await;
-    upstream.on_post(&item(), [vec![Answer], vec![Answer], vec![Barrier("revived"), Answer]]);
-    let revive = async {
-        let third = async || upstream.posts(&item()).into_iter().nth(2);
-        let reference = eventually("the last copy arrives", third).await.body["reference"].clone();
-        upstream.edit(reference.as_str().unwrap(), |booking| booking.cancelled = false);
-        upstream.open_barrier("revived");
-    };
-    let (exit, ()) = tokio::join!(check(case.jobs(&upstream)), revive);
-    expect_failure(&exit, &["after the cancellation has booked again"]);
-    assert!(upstream.bookings()[0].cancelled);
+/// The booking keeps its id, so only a lookup or a change shows that it is active again.
+async fn a_revived_booking_earns_no_deduplication(case: &Case) {
+    for looks_up in [true, false] {
+        let upstream = system(case, true, looks_up).await;
+        upstream.on_post(&item(), [vec![Answer], vec![Answer], vec![Barrier("revived"), Answer]]);
+        let revive = async {
+            let third = async || upstream.posts(&item()).into_iter().nth(2);
+            let reference =
+                eventually("the last copy arrives", third).await.body["reference"].clone();
+            upstream.edit(reference.as_str().unwrap(), |booking| booking.cancelled = false);
+            upstream.open_barrier("revived");
+        };
+        let (exit, ()) = tokio::join!(check(case.jobs(&upstream)), revive);
+        expect_failure(&exit, &["after the cancellation has booked again"]);
+        assert!(upstream.bookings()[0].cancelled);
+    }
 }
 
 async fn a_declared_setting_that_cannot_be_verified_is_no_ok(case: &Case) {
@@ -436,20 +441,6 @@ async fn a_lookup_that_lags_hides_no_undone_change(case: &Case) {
     };
     let (exit, ()) = tokio::join!(check(case.jobs(&upstream)), show_late);
     expect_failure(&exit, &["has undone a later change"]);
-}
-
-async fn without_lookups_a_change_shows_a_revived_booking(case: &Case) {
-    let upstream = system(case, true, false).await;
-    upstream.on_post(&item(), [vec![Answer], vec![Answer], vec![Barrier("revived"), Answer]]);
-    let revive = async {
-        let third = async || upstream.posts(&item()).into_iter().nth(2);
-        let reference = eventually("the last copy arrives", third).await.body["reference"].clone();
-        upstream.edit(reference.as_str().unwrap(), |booking| booking.cancelled = false);
-        upstream.open_barrier("revived");
-    };
-    let (exit, ()) = tokio::join!(check(case.jobs(&upstream)), revive);
-    expect_failure(&exit, &["after the cancellation has booked again"]);
-    assert!(upstream.bookings()[0].cancelled);
 }
 
 async fn a_patch_that_erases_the_guest_earns_no_changes(case: &Case) {

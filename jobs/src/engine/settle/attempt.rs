@@ -48,7 +48,7 @@ pub(super) struct Attempt<'a> {
     /// When this attempt began its last call that may have had an effect. It guards against a
     /// second booking, so only [`Attempt::record_call_in_doubt`] sets it.
     last_sent: Option<BootInstant>,
-    /// When [`BeforeWrite`](super::before_write::BeforeWrite) last let a write go.
+    /// When [`BeforeWrite`](super::before_write::BeforeWrite) last checked the lease.
     pub(super) write_checked_at: Mutex<Option<BootInstant>>,
     /// The booking's current reference, if the original one was replaced, for example after its
     /// hold expired.

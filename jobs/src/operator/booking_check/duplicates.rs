@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::output::{describe_result, print_step};
-use super::trial::{TrialBooking, new_key};
+use super::trial::TrialBooking;
 use super::{BookingCheck, CheckFindings};
+use crate::booking::Booking;
 use crate::booking::adapter::{Fault, Lookup, WriteReply};
-use crate::booking::{Booking, Context};
 
 pub(super) const RETURN_FIRST_BOOKING: &str = "answer a repeated reference with its first booking, \
      also while the first request still runs, or set BOOKING_IDEMPOTENT=false";
@@ -67,7 +67,8 @@ impl BookingCheck<'_> {
         let is_active = match self.settings.capabilities.lookup {
             true => matches!(self.look_up_after_lag(trial).await, Lookup::Found(_)),
             false => {
-                matches!(result, WriteReply::Done { .. }) && self.change_shows_booking(trial).await
+                matches!(result, WriteReply::Done { .. })
+                    && self.read_by_change(trial).await.is_some_and(|it| it.booking_id.is_some())
             }
         };
         let what = if is_active || !trial.ids.is_empty() {
@@ -81,14 +82,6 @@ impl BookingCheck<'_> {
             "a repeated POST after the cancellation {what}; keep a cancelled booking, and answer \
              with it, or set BOOKING_IDEMPOTENT=false"
         ))
-    }
-
-    /// The response to a repetition may be a stored one. But a `PATCH` under a new key shows an active
-    /// booking only if there is one.
-    async fn change_shows_booking(&self, trial: &TrialBooking) -> bool {
-        let context = Context { named: &["quantity"], ..trial.context() };
-        let reply = self.system.change(&context, &new_key(), &trial.details).await;
-        matches!(reply, WriteReply::Done { result, .. } if result.booking_id.is_some())
     }
 
     /// A proxy may send a request twice. The engine believes a refusal if a lookup then finds

@@ -87,9 +87,9 @@ impl BookingCheck<'_> {
             }
             if wanted(&found) {
                 self.longest_lag_ms.fetch_max(began.elapsed_ms(), Ordering::Relaxed);
+                return found;
             }
-            if wanted(&found)
-                || left_ms <= 0
+            if left_ms <= 0
                 || matches!(&found, Lookup::Unknown(why) if !why.is_undecided() && *why != Fault::ListIncomplete)
             {
                 return found;

@@ -7,7 +7,7 @@ use super::output::{describe_result, print_step};
 use super::partial_patch::FIRST_NOTE;
 use super::trial::{TrialBooking, new_key};
 use crate::booking::Context;
-use crate::booking::adapter::{Fault, Lookup, WriteReply};
+use crate::booking::adapter::{AppliedChange, Fault, Lookup, WriteReply};
 use crate::booking::shown::Shown;
 
 pub(super) const APPLY_ONCE: &str = "store the Idempotency-Key of each PATCH with its change, and \
@@ -68,16 +68,18 @@ impl BookingCheck<'_> {
         }
     }
 
-    /// The response to the repetition may be a stored one, and a lookup may lag or be missing. So a
-    /// new `PATCH`, which repeats our quantity, shows the booking too.
-    async fn read_current_values(&self, trial: &TrialBooking) -> Vec<Shown> {
-        let mut seen = Vec::new();
+    /// The response to a repetition may be a stored one, and a lookup may lag or be missing. So this
+    /// sends a new `PATCH`, which repeats our quantity, and returns its response if it succeeds.
+    pub(super) async fn read_by_change(&self, trial: &TrialBooking) -> Option<AppliedChange> {
         let context = Context { named: &["quantity"], ..trial.context() };
-        if let WriteReply::Done { result, .. } =
-            self.system.change(&context, &new_key(), &trial.details).await
-        {
-            seen.push(result.shown);
+        match self.system.change(&context, &new_key(), &trial.details).await {
+            WriteReply::Done { result, .. } => Some(result),
+            _ => None,
         }
+    }
+
+    async fn read_current_values(&self, trial: &TrialBooking) -> Vec<Shown> {
+        let mut seen = Vec::from_iter(self.read_by_change(trial).await.map(|it| it.shown));
         if self.settings.capabilities.lookup
             && let Lookup::Found(booking) = self.look_up_after_lag(trial).await
         {

@@ -16,7 +16,7 @@
 //!    If the system has lookups, the probe stops after its lookup, and an account's requests take
 //!    turns too. Any answer, even a 401, ends the outage for the queue.
 //! 6. **Cancellations go first when the queue starts to move**, for example after an outage.
-//!    `cancellations.rs` says how long the queue waits for them.
+//!    `cancellations_first.rs` says how long the queue waits for them.
 //!
 //! A pause is no lease. A caller's retry takes the key during it, and so does `overdue.rs`.
 
@@ -27,7 +27,7 @@ use entity::database::StoreError;
 use entity::lifecycle::{LeasedKey, QueueChoice};
 use tokio::time::{Instant, sleep_until};
 
-use super::cancellations::{Cancellations, MayGo};
+use super::cancellations_first::{Cancellations, MayGo};
 use super::run::{Ended, NewLease, Run, Work};
 use crate::engine::settle::{AttemptSetup, RETAKE_DELAY};
 
