@@ -1,8 +1,11 @@
 //! What a long queue costs, beside one that is a tenth as long. `api/benches/README.md` says how to
 //! print the figures for another length.
 
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use crate::common::mock;
+use crate::common::wire::{HttpConnection, UnframedBody, response};
 use crate::support::prelude::*;
 
 tests!(postgres[neither_the_calls_nor_the_reads_of_a_run_grow_with_the_queue]);
@@ -50,9 +53,42 @@ async fn rows_read_by(case: &Case, work: impl Future<Output = ()>) -> i64 {
     read().await - before
 }
 
+/// Books every request, and notes its reference. The scripted system searches all its bookings for
+/// each call, so it would be the slowest part of a long drain.
+async fn book_all(references: Arc<Mutex<Vec<Value>>>, mut wire: HttpConnection) {
+    while let Ok(request) = wire.read(UnframedBody::Empty).await {
+        let (status, body) = match serde_json::from_slice::<Value>(&request.body) {
+            Ok(body) => {
+                references.lock().unwrap().push(body["reference"].clone());
+                (201, changed(&body, json!({"booking_id": body["reference"]})))
+            }
+            Err(_) => {
+                let path = request.start_line.split(' ').nth(1).unwrap();
+                (404, json!({"reference": path.rsplit('/').next()}))
+            }
+        };
+        let _ = wire
+            .write(&response(status, "application/json", &[], body.to_string().as_bytes()))
+            .await;
+    }
+}
+
+/// Returns the time until there are `wanted` bookings.
+async fn drain(wanted: i64, bookings: impl Fn() -> usize) -> Duration {
+    let began = Instant::now();
+    while i64::try_from(bookings()).unwrap() < wanted {
+        sleep_ms(100).await;
+    }
+    began.elapsed()
+}
+
 /// Prints one line, and returns the attempts per minute and the rows that the job has read.
 async fn measure(trouble: Trouble, orders: i64) -> (i64, i64) {
-    let (seconds, to_drain) = (setting("QUEUE_SECONDS", 3), setting("QUEUE_DRAIN", 20));
+    /// A drain has the processors to itself.
+    static DRAIN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+    let seconds = setting("QUEUE_SECONDS", 3);
+    let to_drain = setting("QUEUE_DRAIN", 20).min(orders);
+    let behind_count = setting("QUEUE_DRAIN", 20).min(1000);
     let case = &Case::new(crate::support::Engine::Postgres).await;
     let (upstream, service) = case.start_without_scheduler().await;
     let (body, behind) = (case.body(), case.body());
@@ -63,7 +99,7 @@ async fn measure(trouble: Trouble, orders: i64) -> (i64, i64) {
     case.wait_for_workers().await;
     service.kill_9();
     multiply(case, &body, orders, 3_600_000).await;
-    multiply(case, &behind, to_drain, 60_000).await;
+    multiply(case, &behind, behind_count, 60_000).await;
     match trouble {
         Trouble::WrongToken => upstream.on_lookup([vec![Status(401)]]),
         Trouble::BlockedItem => upstream.on_post(&body, [vec![Busy(429, "3600")]]),
@@ -87,16 +123,7 @@ async fn measure(trouble: Trouble, orders: i64) -> (i64, i64) {
         let jobs = case.jobs(&upstream).unset("RELEASE_SCHEDULE");
         jobs.set("CLEANUP_SCHEDULE", "0 0 0 1 1 *").spawn()
     };
-    let drain = async || {
-        let began = Instant::now();
-        let is_drained = || i64::try_from(upstream.bookings().len()).unwrap() >= to_drain;
-        while !is_drained() {
-            assert!(began.elapsed() < Duration::from_mins(20), "the queue does not drain");
-            sleep_ms(100).await;
-        }
-        began.elapsed()
-    };
-    let mut drained_in = Duration::ZERO;
+    let mut drained = String::new();
     let job = rows_read_by(case, async {
         let jobs = start_jobs();
         let has_begun = "SELECT count(*) AS n FROM attempt_journal WHERE attempt = 2";
@@ -104,7 +131,11 @@ async fn measure(trouble: Trouble, orders: i64) -> (i64, i64) {
             .await;
         let window = sleep_ms(seconds.unsigned_abs() * 1000);
         match trouble {
-            Trouble::BlockedItem => drained_in = tokio::join!(drain(), window).0,
+            Trouble::BlockedItem => {
+                let took =
+                    tokio::join!(drain(behind_count, || upstream.bookings().len()), window).0;
+                drained = format!("The {behind_count} behind them are booked in {took:.1?}.");
+            }
             Trouble::WrongToken | Trouble::ClosedPort => window.await,
         }
         jobs.kill_9();
@@ -114,19 +145,29 @@ async fn measure(trouble: Trouble, orders: i64) -> (i64, i64) {
         "SELECT sum(attempt - 1)::bigint AS n FROM idempotency_key WHERE state = 'in_progress'";
     let per_minute = case.database.number(attempts).await * 60 / seconds;
 
-    if trouble == Trouble::ClosedPort {
-        upstream.open().await;
-        let _jobs = start_jobs();
-        eventually("it drains", async || upstream.bookings().pop()).await;
-        drained_in = drain().await;
+    if trouble != Trouble::BlockedItem {
+        let _alone = DRAIN.lock().await;
+        upstream.close().await;
+        let port = upstream.url().rsplit(':').next().unwrap().parse().unwrap();
+        let references = Arc::default();
+        mock::Server::default().open(port, &references, book_all).await;
+        let bookings = || references.lock().unwrap().len();
+        let mut took = Duration::ZERO;
+        let rows = rows_read_by(case, async {
+            let jobs = start_jobs();
+            drain(1, bookings).await;
+            took = drain(to_drain, bookings).await;
+            jobs.kill_9();
+        });
+        let rows = rows.await;
+        drained = format!("After the repair, it books {to_drain} in {took:.1?} and reads {rows}.");
+        let references = references.lock().unwrap();
+        let distinct = std::collections::HashSet::<_>::from_iter(&*references);
+        assert_eq!(distinct.len(), references.len());
     }
-    let drained = match trouble {
-        Trouble::WrongToken => String::new(),
-        _ => format!(" {to_drain} are booked in {drained_in:.1?}."),
-    };
     eprintln!(
         "{trouble:?}, {orders} orders: {per_minute} attempts per minute. The job reads {job} rows in \
-         {seconds} s, a scrape {scrape}, the cleanup {cleanup}.{drained}"
+         {seconds} s, a scrape {scrape}, the cleanup {cleanup}. {drained}"
     );
     case.database.remove().await;
     (per_minute, job)

@@ -24,8 +24,10 @@ tests!(both [
     each_overdue_request_is_looked_up_although_lookups_are_slow: "slow",
     a_401_ends_an_outage_for_the_queue: "slow",
     each_request_has_its_turn_as_the_probe: "slow",
+    accounts_take_turns_at_the_probes: "slow",
     orders_that_fail_in_their_last_minute_starve_no_other: "slow",
     a_last_minute_does_not_wait_for_all_cancellations: "slow",
+    a_probe_without_lookups_waits_for_all_cancellations: "slow",
     a_failing_cancellation_is_not_tried_before_each_order: "slow",
     a_lasting_rate_limit_keeps_no_request_in_memory: "slow",
 ] postgres [
@@ -451,6 +453,19 @@ async fn each_request_has_its_turn_as_the_probe(case: &Case) {
     eventually("all are booked", async || (upstream.bookings().len() == 12).then_some(())).await;
 }
 
+async fn accounts_take_turns_at_the_probes(case: &Case) {
+    let upstream = case.upstream().await;
+    let api = case.api(&upstream).set("SCHEDULER", "off").set("API_TOKENS", TOKENS);
+    let (service, body) = (api.start().await, case.body());
+    upstream.close().await;
+    accept(case, &service, Some("acme"), &[&body; 5]).await;
+    accept(case, &service, Some("shop"), &[&case.body()]).await;
+    case.wait_for_workers().await;
+    let _jobs = case.jobs(&upstream).set("RECOVERY_CALLS", 1).spawn();
+    until_at_least(case, 5, "SELECT attempt AS n FROM idempotency_key WHERE account = 'shop'")
+        .await;
+}
+
 async fn orders_that_fail_in_their_last_minute_starve_no_other(case: &Case) {
     let upstream = case.upstream_with(false, false).await;
     let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
@@ -469,7 +484,8 @@ async fn orders_that_fail_in_their_last_minute_starve_no_other(case: &Case) {
     assert_eq!(case.database.number(given_up).await, 0);
 }
 
-async fn a_last_minute_does_not_wait_for_all_cancellations(case: &Case) {
+/// Books 30 orders. Then it cancels them and hands another over, while the port is closed.
+async fn cancel_thirty_in_an_outage(case: &Case) -> (Upstream, Value) {
     let upstream = case.upstream_with(false, false).await;
     let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
     let orders = Vec::from_iter((0..30).map(|n| json!({"client_reference": format!("order-{n}")})));
@@ -479,8 +495,13 @@ async fn a_last_minute_does_not_wait_for_all_cancellations(case: &Case) {
     upstream.close().await;
     let cancel = async |order| service.request("POST", "/reservations/cancel").json(order).await;
     together(orders.iter().map(cancel)).await;
-    let urgent = case.body();
-    hand_over(case, &upstream, &service, &[&urgent]).await;
+    let next = case.body();
+    hand_over(case, &upstream, &service, &[&next]).await;
+    (upstream, next)
+}
+
+async fn a_last_minute_does_not_wait_for_all_cancellations(case: &Case) {
+    let (upstream, urgent) = cancel_thirty_in_an_outage(case).await;
     let limit = format!(
         "UPDATE idempotency_key SET retry_until_ms = {} WHERE state = 'in_progress'",
         jiff::Timestamp::now().as_millisecond() + 59_000
@@ -489,7 +510,20 @@ async fn a_last_minute_does_not_wait_for_all_cancellations(case: &Case) {
     upstream.on_change([vec![Delay(700), Answer]]);
     let _jobs = case.jobs(&upstream).set("RECOVERY_CALLS", 2).set("BOOKING_TIMEOUT", "4s").spawn();
     upstream.wait_for_booking(&urgent).await;
-    assert!(upstream.requests("DELETE").len() < orders.len());
+    assert!(upstream.requests("DELETE").len() < 30);
+}
+
+/// Such a probe books, and the cancellations take longer than `BOOKING_TIMEOUT`.
+async fn a_probe_without_lookups_waits_for_all_cancellations(case: &Case) {
+    let (upstream, next) = cancel_thirty_in_an_outage(case).await;
+    upstream.close().await;
+    upstream.on_change([vec![Delay(700), Answer]]);
+    let _jobs = case.jobs(&upstream).set("RECOVERY_CALLS", 2).set("BOOKING_TIMEOUT", "4s").spawn();
+    until_at_least(case, 3, "SELECT max(attempt) AS n FROM idempotency_key WHERE unsent_item > ''")
+        .await;
+    upstream.open().await;
+    upstream.wait_for_booking(&next).await;
+    assert!(upstream.requests("DELETE").len() >= 30);
 }
 
 async fn a_failing_cancellation_is_not_tried_before_each_order(case: &Case) {

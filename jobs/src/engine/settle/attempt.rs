@@ -230,7 +230,7 @@ impl<'a> Attempt<'a> {
             && self.has_time_to_send().await
             && !self.must_give_up();
         if may_send {
-            self.accepted.effects = self.accepted.effects.with_send();
+            self.accepted.record_send();
         }
         may_send
     }

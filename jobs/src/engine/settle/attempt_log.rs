@@ -53,7 +53,7 @@ pub(super) fn record_attempt(attempt: &Attempt<'_>, outcome: &Outcome) {
         if !is_left_out(attempt) {
             settler.call_log().log(end());
         }
-        if let Some(why) = &attempt.accepted.last_fault {
+        if let Some(why) = attempt.accepted.last_fault() {
             log_no_effect(attempt, why);
         }
         return;

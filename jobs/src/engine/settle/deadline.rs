@@ -52,7 +52,7 @@ impl Attempt<'_> {
         // A caller who asks when no time is left is served like one without a 202, until a call fails.
         let asked_at_ms = self.record.now_ms.max(first_202.at_ms);
         let has_asked = self.trigger == Trigger::Request && deadline_ms <= asked_at_ms;
-        if has_asked && self.accepted.last_fault.is_none() {
+        if has_asked && self.accepted.last_fault().is_none() {
             let own_limit = self.accepted.acceptance.retry_for().unwrap_or(Duration::MAX);
             deadline_ms = asked_at_ms + millis(own_limit.min(settings.answer_within));
         }

@@ -7,7 +7,7 @@ use entity::key::Operation;
 use entity::lifecycle::{Transition, UnsentMark};
 use tokio::time::sleep;
 
-use super::accepted::AcceptanceDecision;
+use super::acceptance::AcceptanceDecision;
 use super::accepted_policy::{AfterNoEffect, RetryContext};
 use super::attempt::Attempt;
 use super::outcome::Outcome;
@@ -19,18 +19,13 @@ use crate::limiter::CallKind;
 
 impl Attempt<'_> {
     pub(super) fn record_failed_call(&mut self, why: &Fault) {
-        // Operators should see what has kept the request from its deadline.
-        if *why == Fault::Overdue && self.accepted.has_failed() {
-            return;
-        }
-        self.accepted.failing_since_ms = self.accepted.failing_since_ms.or(Some(self.now_ms()));
-        self.accepted.last_fault = Some(why.clone());
+        self.accepted.record_failed_call(why, self.now_ms());
     }
 
     /// Records that the request no longer fails, because the booking system has it and may take days
     /// to decide.
     pub(super) async fn clear_failure(&mut self) {
-        if self.accepted.counts_as_failure() && self.accepted.failing_since_ms.take().is_some() {
+        if self.accepted.clear_failure() {
             self.retry_statement(|| self.settler.keys().clear_first_failure(&self.lease)).await;
         }
     }
@@ -48,7 +43,6 @@ impl Attempt<'_> {
             AfterNoEffect::Stop if self.must_give_up() => return None,
             AfterNoEffect::Stop => return Some(self.stop().await),
             AfterNoEffect::MarkAndEnqueue => {
-                self.accepted.may_be_marked = true;
                 let marked = self.write_unsent_mark(UnsentMark::NotSent(self.unsent_facts())).await;
                 if marked != Some(Transition::Applied) {
                     return Some(store::outcome_if_stored(marked, Outcome::Pending));
@@ -84,13 +78,13 @@ impl Attempt<'_> {
     /// Collects the facts for `accepted_policy.rs`. If the key may be deleted, call
     /// [`super::accepted::AcceptedRequest::freeze_acceptance`] first.
     pub(super) fn retry_context(&self) -> RetryContext {
-        let got_429 = self.accepted.last_fault.as_ref().is_some_and(Fault::is_429);
+        let got_429 = self.accepted.last_fault().is_some_and(Fault::is_429);
         let has_time = self.trigger == Trigger::Request
             || self.accepted.permits.as_deref().is_some_and(RecoveryPermits::is_before_deadline);
         RetryContext {
             origin: self.origin,
             trigger: self.trigger,
-            effects: self.accepted.effects,
+            effects: self.accepted.effects(),
             has_202: self.accepted.acceptance.is_accepted(),
             is_overdue: self.is_overdue(),
             may_wait: got_429 && has_time,

@@ -37,7 +37,7 @@ impl Attempt<'_> {
             return Some(self.put_back().await);
         }
         if self.accepted.counts_as_failure() && self.record.operation == Operation::Create {
-            let cause = self.accepted.last_fault.as_ref().map(Fault::stored_words);
+            let cause = self.accepted.last_fault().map(Fault::stored_words);
             self.retry_statement(|| {
                 self.settler.keys().store_failure(&self.lease, cause.as_deref())
             })
@@ -48,7 +48,7 @@ impl Attempt<'_> {
 
     /// Marks the key as not sent, and ends the lease.
     async fn put_back(&mut self) -> Outcome {
-        if self.is_known_unsent() {
+        if self.accepted.is_known_unsent() {
             self.settler.accepted_state().looked_up.remember(&self.record.reference);
         }
         let facts = UnsentFacts { due_at_ms: Some(self.due_at_ms()), ..self.unsent_facts() };
@@ -66,24 +66,22 @@ impl Attempt<'_> {
     fn due_at_ms(&self) -> i64 {
         // A 401 neither closes the breaker of an earlier outage, nor waits for it.
         let is_limited = |why: &Fault| why.is_outage() && self.is_behind_breaker();
-        if self.accepted.last_fault.as_ref().is_none_or(is_limited) {
+        if self.accepted.last_fault().is_none_or(is_limited) {
             return self.record.created_at_ms;
         }
         let now_ms = self.now_ms();
-        let failing_for_ms = now_ms - self.accepted.failing_since_ms.unwrap_or(now_ms);
+        let failing_for_ms = self.accepted.failing_for_ms(now_ms);
         now_ms + pause_ms(failing_for_ms, self.time_to_deadline_ms().unwrap_or(i64::MAX))
     }
 
     /// Whether this is a probe that has done its work, so that it must not go on to book.
     pub(super) fn has_probed(&self) -> bool {
-        self.accepted.is_probe
-            && self.accepted.may_be_marked
-            && self.ended_with_answered_lookup == Some(true)
+        self.accepted.is_unsent_probe() && self.ended_with_answered_lookup == Some(true)
     }
 
     /// Whether the attempt has shown that the booking system is up, if only by a 401 or a 429.
     pub(super) fn has_reached_system(&self) -> bool {
-        match &self.accepted.last_fault {
+        match self.accepted.last_fault() {
             Some(why) => !why.is_outage() || why.is_429(),
             None => self.ended_with_answered_lookup.is_some(),
         }

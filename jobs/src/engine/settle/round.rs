@@ -100,7 +100,7 @@ impl Attempt<'_> {
             return Break(Unsettled::Stop.into());
         };
         let is_first = self.situation().no_call_in_doubt();
-        if is_first && self.origin == LeaseOrigin::First && !self.accepted.may_be_marked {
+        if is_first && self.origin == LeaseOrigin::First && !self.accepted.may_be_marked() {
             self.follow_up = Some(self.queue_of_first_write());
         }
         let (found, stamp) = self.look_up(slot, request).await;

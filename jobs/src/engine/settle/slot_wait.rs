@@ -25,7 +25,7 @@ impl Attempt<'_> {
         place: QueuePlace,
         kind: CallKind,
     ) -> Option<Slot> {
-        let is_marked = self.accepted.may_be_marked;
+        let is_marked = self.accepted.may_be_marked();
         tokio::select! {
             biased;
             () = self.settler.accepted_state().stopping.cancelled(), if is_marked => None,
@@ -41,7 +41,7 @@ impl Attempt<'_> {
     async fn permit_revoked(&self, kind: CallKind) -> Duration {
         // For an unsent key, check the breaker for writes even before a lookup, because the lookup
         // only prepares the write.
-        let needs = if self.accepted.may_be_marked { CallKind::Send } else { kind };
+        let needs = if self.accepted.may_be_marked() { CallKind::Send } else { kind };
         match &self.accepted.permits {
             Some(permits) if !self.accepted.keeps_permit => {
                 permits.wait_until_revoked(&self.item(), needs).await
@@ -64,7 +64,7 @@ impl Attempt<'_> {
                 StopAction::GiveUp => {
                     kind == CallKind::Send
                         || self.is_blocked(kind)
-                        || (self.is_known_unsent()
+                        || (self.accepted.is_known_unsent()
                             && began.elapsed_ms() >= millis(MAX_WAIT_FOR_LAST_LOOKUP))
                 }
             };
@@ -94,10 +94,10 @@ impl Attempt<'_> {
         let limiter = self.settler.limiter();
         let lane = self.lane(kind);
         // The last lookup of a request that is certainly unsent must not delay those that can book.
-        if kind == CallKind::Lookup && self.must_give_up() && self.is_known_unsent() {
+        if kind == CallKind::Lookup && self.must_give_up() && self.accepted.is_known_unsent() {
             return limiter.enqueue(lane, Priority::Background);
         }
-        if kind == CallKind::Lookup || !self.accepted.may_be_marked {
+        if kind == CallKind::Lookup || !self.accepted.may_be_marked() {
             return limiter.enqueue(lane, Priority::Settling);
         }
         let lane = if self.trigger == Trigger::Request { lane } else { lane.for_backlog() };

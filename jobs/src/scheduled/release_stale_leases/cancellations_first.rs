@@ -88,3 +88,21 @@ impl Run<'_> {
         Ok(MayGo::All)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::Cancellations;
+    use crate::process::boot_clock::{BootInstant, skip_for_test};
+
+    #[test]
+    fn a_failed_cancellation_goes_first_again_after_five_minutes() {
+        let mut cancellations = Cancellations::Tried { failed_at: Some(BootInstant::now()) };
+        cancellations.note_empty_queue();
+        assert!(matches!(cancellations, Cancellations::Tried { .. }));
+        skip_for_test(Duration::from_mins(5));
+        cancellations.note_empty_queue();
+        assert!(matches!(cancellations, Cancellations::Owed));
+    }
+}

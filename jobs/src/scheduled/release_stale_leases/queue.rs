@@ -91,8 +91,13 @@ impl Run<'_> {
         }
         // Without lookups, the probe itself may book.
         let has_lookups = self.settler.settings().capabilities.lookup;
-        if !has_lookups && self.let_cancellations_go_first().await? == MayGo::Nothing {
-            return Ok(());
+        if !has_lookups {
+            match self.let_cancellations_go_first().await? {
+                MayGo::Nothing => return Ok(()),
+                // The cancellations succeed, so the system is back.
+                MayGo::InLastMinute => return self.take_by_turns(1, MayGo::InLastMinute).await,
+                MayGo::All => {}
+            }
         }
         self.job.queue.lock().cancellations = Cancellations::Owed;
         let mut accounts = Vec::from_iter(self.turns().await?.iter().map(|it| it.account.clone()));
