@@ -8,8 +8,8 @@ use sea_orm::{
     QueryOrder as _, QuerySelect as _, QueryTrait as _,
 };
 
-use super::Keys;
 use super::fragments::{INDEXED_SENT, INDEXED_UNSENT, does_not_only_wait_sql, waiting_key_column};
+use super::{Keys, Lease};
 use crate::database::batch::{BatchSql, ColumnType};
 use crate::database::group_commit::BatchRow;
 use crate::database::scan::{TableScan, keys_without_reservation_sql};
@@ -334,12 +334,32 @@ impl Keys {
     /// Reads the marks of a key. Returns empty marks if another attempt has begun since `seen` was
     /// read.
     pub async fn marks(&self, seen: &Record) -> Result<KeyMarks, StoreError> {
+        Ok(self.find_marks(seen, None).await?.unwrap_or_default())
+    }
+
+    /// Reads the marks for the worker that has just `taken` a key. Returns `None` if it has lost the
+    /// lease since. A cancellation ends the lease of a key that is marked as not sent, and that mark
+    /// with it. A worker that saw no mark would send without the write that fails in this case.
+    pub async fn marks_under_lease(
+        &self,
+        taken: &Record,
+        lease: &Lease,
+    ) -> Result<Option<KeyMarks>, StoreError> {
+        self.find_marks(taken, Some(Column::LeaseToken.eq(&lease.token))).await
+    }
+
+    async fn find_marks(
+        &self,
+        seen: &Record,
+        condition: Option<Expr>,
+    ) -> Result<Option<KeyMarks>, StoreError> {
         let same = Entity::find()
             .filter(self.db.bytewise(Column::Reference).eq(&seen.reference))
             .filter(Column::Attempt.eq(seen.attempt))
+            .apply_if(condition, |select, condition| select.filter(condition))
             .expr_as(Expr::cust(waiting_key_column("since_ms")), "waiting_since_ms");
         let row = self.db.select("read marks", &self.with_now_column(same)).await?.pop();
-        Ok(row.as_ref().map(KeyMarks::read).transpose()?.unwrap_or_default())
+        row.as_ref().map(KeyMarks::read).transpose()
     }
 
     /// Counts the keys that are not settled, and measures how long the oldest ones wait. The

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use entity::key::State;
 use entity::lifecycle::{
-    Caller, LeasedKey, NewKey, NextRecheck, OwnLimit, UnsentFacts, UnsentMark,
+    Caller, LeasedKey, NewKey, NextRecheck, OwnLimit, QueueChoice, UnsentFacts, UnsentMark,
 };
 use entity::tables::broken_promise;
 use entity::tables::reservation::Details;
@@ -36,7 +36,10 @@ fn start_job(settler: &Settler, calls: usize) -> JoinHandle<ReleaseReport> {
 
 /// A key with a 202, as a process leaves it that has not sent it.
 async fn handed_over(world: &World) -> LeasedKey {
-    let leased = world.claim().await;
+    put_in_queue(world, world.claim().await).await
+}
+
+async fn put_in_queue(world: &World, leased: LeasedKey) -> LeasedKey {
     let mark = UnsentMark::NotSent(UnsentFacts {
         due_at_ms: Some(leased.record.created_at_ms),
         ..UnsentFacts::default()
@@ -71,6 +74,35 @@ pub fn limiter(world: &mut World, concurrency: &str) -> ConcurrencyLimiter {
         .limiter
         .insert(ConcurrencyLimiter::new(&LimiterSettings { concurrency, rate: None, timeout }))
         .clone()
+}
+
+/// The cancellation commits after the job has taken the key, and before its worker reads the marks.
+#[tokio::test]
+async fn a_request_that_is_withdrawn_as_the_job_takes_it_is_never_sent() {
+    for capabilities in [NEITHER, LOOKUP, DEDUPLICATION, BOTH] {
+        for is_change in [false, true] {
+            let mut world = World::new().await;
+            let claimed = match is_change {
+                true => world.claim_change(&world.confirmed_reservation().await, 2).await,
+                false => world.claim().await,
+            };
+            let account = &put_in_queue(&world, claimed).await.record.account;
+            let due = QueueChoice::Due { account, skipped_items: &[], from_ms: 0 };
+            let taken = world.keys.take_from_queue("job", 600_000, 1, due).await.unwrap().remove(0);
+            let settler = world.settler(capabilities);
+            let is_withdrawn = match is_change {
+                true => settler.try_withdraw_unsent_change(&taken.record).await,
+                false => settler.try_withdraw_creation(&taken.record).await,
+            };
+            assert!(is_withdrawn.unwrap());
+            tokio::select! {
+                outcome = start_worker(settler, taken, JOB) => {
+                    assert_eq!(outcome.unwrap(), Outcome::LeaseLost);
+                }
+                _ = world.booking.next_request() => panic!("{:?}", world.booking.methods()),
+            }
+        }
+    }
 }
 
 #[tokio::test]

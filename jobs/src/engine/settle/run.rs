@@ -123,11 +123,9 @@ async fn load_state_and_dispatch(attempt: &mut Attempt<'_>) -> Outcome {
     if attempt.origin != LeaseOrigin::First {
         // Stop if we cannot read whether the key is marked as not sent. A call could otherwise
         // leave that mark behind, and the next worker would book again.
-        let Some(marks) =
-            attempt.retry_statement(|| attempt.settler.keys().marks(&attempt.record)).await
-        else {
-            return Outcome::Pending;
-        };
+        let read = || attempt.settler.keys().marks_under_lease(&attempt.record, &attempt.lease);
+        let Some(marks) = attempt.retry_statement(read).await else { return Outcome::Pending };
+        let Some(marks) = marks else { return Outcome::LeaseLost };
         if marks.is_waiting {
             let Some(row) = attempt
                 .retry_statement(|| attempt.settler.keys().find_waiting_row(&attempt.record))
