@@ -64,7 +64,8 @@ impl Attempt<'_> {
     /// Returns the time of the claim, unless the request's own call has failed in a way that no
     /// circuit breaker limits.
     fn due_at_ms(&self) -> i64 {
-        // A 401 neither closes the breaker of an earlier outage, nor waits for it.
+        // The request keeps its place if nothing has failed, or if an open breaker paces this failure.
+        // No breaker paces a 401, not even one that an earlier outage has left open.
         let is_limited = |why: &Fault| why.is_outage() && self.is_behind_breaker();
         if self.accepted.last_fault().is_none_or(is_limited) {
             return self.record.created_at_ms;

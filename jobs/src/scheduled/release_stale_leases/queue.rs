@@ -8,8 +8,8 @@
 //!    If its worker crashes, it is due when the lease ends.
 //! 2. **Accounts with due requests take turns**, in the order of their names.
 //! 3. **Within an account, the earliest due time goes first.** But due requests in the last minute of
-//!    their own limit go before the others, except in the turn after one of them has failed. An item
-//!    is skipped while its own breaker blocks it.
+//!    their own limit go before the others, except in the turn after one of them has failed and
+//!    freed its permit. An item is skipped while its own breaker blocks it.
 //! 4. **A worker that puts its request back keeps its permit for a second.** That alone bounds the
 //!    calls under a wrong token.
 //! 5. **In an outage of all items, only one request goes, as the probe.** Accounts take turns at that.
@@ -40,7 +40,7 @@ pub(super) struct Memory {
     /// The account that had the last turn.
     last_account: String,
     /// The accounts of which a request in its last minute has failed since their last turn.
-    failed_in_last_minute: HashSet<String>,
+    urgent_request_failed: HashSet<String>,
     /// The last attempt has reached the booking system. A breaker stays open if that was only a 401.
     has_reached_system: bool,
     /// No probe begins before this time.
@@ -105,6 +105,8 @@ impl Run<'_> {
         accounts.sort_by_key(|account| (*account <= last, account.clone()));
         let skipped_items = &self.permits.items_to_skip();
         for account in &accounts {
+            // Try the request after that of the last probe, and then wrap around. Without lookups the
+            // probe books, so it is always the oldest request.
             let next_from_ms = self.job.queue.lock().next_probe_from_ms.remove(account);
             for from_ms in next_from_ms.filter(|_| has_lookups).into_iter().chain([0]) {
                 let choice = QueueChoice::Due { account, skipped_items, from_ms };
@@ -163,9 +165,10 @@ impl Run<'_> {
         may_go: MayGo,
     ) -> Result<u64, StoreError> {
         let skipped_items = &self.permits.items_to_skip();
-        // A few that always fail would otherwise have every permit.
+        // After a request in its last minute has failed, this turn goes by due time alone. A few such
+        // requests that always fail would otherwise have every permit.
         let gives_way = may_go == MayGo::All
-            && self.job.queue.lock().failed_in_last_minute.remove(account.as_str());
+            && self.job.queue.lock().urgent_request_failed.remove(account.as_str());
         let mut taken = 0;
         if *may_have_last_minute && !gives_way {
             let choice = QueueChoice::InLastMinute { account, skipped_items };
@@ -229,7 +232,7 @@ impl Run<'_> {
             } else if ended.needs_rest && !is_probe {
                 sleep_until(rests_until).await;
                 if is_in_last_minute {
-                    queue.lock().failed_in_last_minute.insert(account);
+                    queue.lock().urgent_request_failed.insert(account);
                 }
             }
             Ended::Attempt(ended)
