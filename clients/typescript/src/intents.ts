@@ -8,9 +8,22 @@ import { isReservation, type Reservation } from "./models.js";
 import { askForKey, findByReference, findOutcome, knows, pathToLookAt, readOutcome } from "./outcome.js";
 import { isSame, referenceOf, respelled, spellings, withReference } from "./request.js";
 import { Inconclusive, type Success } from "./response.js";
+import { RetryFor } from "./retry-for.js";
 import { isOld, isRecent, Server, type ServerFacts } from "./server.js";
 import type { Settings } from "./settings.js";
 import { check, type AnyStore, type IntentRecord, type SavedAnswer, type SavedRequest } from "./store.js";
+import { nextTimeUs, oldestFirst, type Listed } from "./unfinished.js";
+
+/** How one call sends the request of an intent. */
+export interface Manner {
+  respondAsync?: boolean | undefined;
+  /** A 202 ends the call. */
+  handOver?: boolean;
+  retryFor?: RetryFor | undefined;
+}
+
+/** With `accepted`, it is the 202 of a change. Its reservation has the old values, so no caller gets it. */
+export type Reply = Answer & { accepted?: true };
 
 /** One call of the program that continues an intent. */
 interface Task {
@@ -22,6 +35,7 @@ interface Task {
   ready: ServerFacts | undefined;
   /** No attempt so far can have been accepted. */
   isFresh: boolean;
+  manner: Manner;
 }
 
 const REPEAT_IT = "which may have taken effect; repeat that request, because a new intent could book twice";
@@ -44,25 +58,26 @@ export class Intents {
     this.#token = fingerprint(settings.token);
   }
 
-  /** Sends the request under the intent's key until its outcome is final. */
-  async send(intent: string, method: string, path: string, request: SavedRequest, respondAsync = false): Promise<Answer> {
+  /** Sends the request under the intent's key until its outcome is final, or it is handed over. */
+  async send(intent: string, method: string, path: string, request: SavedRequest, manner: Manner): Promise<Reply> {
     // An order without a number would share its booking with the next one.
     if (typeof intent !== "string" || intent === "") throw new TypeError(`intent must be a text, such as "order-17", not ${JSON.stringify(intent)}`);
     return named(intent, async () => {
+      const times = { begun_at_us: nextTimeUs(), retry_until_ms: manner.retryFor?.untilMs() ?? null };
       intent = await this.#storedName(intent);
       const key = createKey();
-      const draft: IntentRecord = { intent, key, created_at_ms: 0, method, path, request, replaced: [], state: "correctable", answer: null };
+      const draft: IntentRecord = { intent, key, created_at_ms: 0, method, path, request, replaced: [], state: "correctable", answer: null, ...times };
       // Fails before anything is stored if the request is not valid JSON. Also drops undefined members, as stores do.
       const unsent = check(intent, JSON.parse(encode(draft)));
       const wanted = unsent.request;
       const facts = this.#server.remembered();
       // The key must be durable before the first attempt, so that a retry after a crash uses the same one.
-      const record = check(intent, await this.#store.begin(intent, facts ? await this.#opened(unsent, wanted, facts) : unsent));
+      const record = check(intent, await this.#store.begin(intent, facts ? await this.#opened(unsent, wanted, facts, manner) : unsent));
       // The server reads an id in capitals as the same id.
       if (record.method !== method || record.path.toLowerCase() !== path.toLowerCase()) {
         throw new IntentMismatch(`this intent was started with another operation, ${REPEAT_IT}`);
       }
-      return this.#settle(new Call(this.#settings), record, wanted, { ready: record.key === key ? facts : undefined, respondAsync });
+      return this.#settle(record, wanted, record.key === key ? facts : undefined, manner);
     });
   }
 
@@ -72,13 +87,18 @@ export class Intents {
       // Throws for a damaged record, wanted or not: the program may not know the name under which it is listed.
       const record = await this.#find(intent);
       if (record === undefined || !isWanted) return undefined;
-      return this.#settle(new Call(this.#settings), record, record.request, { ready: undefined, respondAsync: false });
+      const until = record.retry_until_ms;
+      return this.#settle(record, record.request, undefined, { retryFor: until ? new RetryFor(until - Date.now()) : undefined });
     });
   }
 
+  /** The client sorts and filters, so that a store of the caller needs neither. */
   async unfinished(): Promise<string[]> {
     if (!this.#store.unfinished) throw new TypeError("the store has no method unfinished");
-    return this.#store.unfinished();
+    const listed: Listed[] = [];
+    // `resume` reports a record that cannot be read.
+    for (const intent of await this.#store.unfinished()) listed.push([intent, await this.#find(intent).catch(() => undefined)]);
+    return oldestFirst(listed);
   }
 
   async lookUp(intent: string): Promise<Answer | undefined> {
@@ -107,20 +127,24 @@ export class Intents {
     if (status === "confirmed" || status === "cancelled") this.#witness = id;
   }
 
-  async #settle(call: Call, record: IntentRecord, wanted: SavedRequest, options: { ready: ServerFacts | undefined; respondAsync: boolean }): Promise<Answer> {
+  async #settle(record: IntentRecord, wanted: SavedRequest, ready: ServerFacts | undefined, manner: Manner): Promise<Reply> {
     if (record.state !== "correctable") checkIsSame(record, wanted);
     if (record.answer !== null) return finish(record.answer, false, 0);
     this.#expectPolicy(record);
-    const task = { call, record, wanted, ready: options.ready, isFresh: options.ready !== undefined || record.state === "correctable" };
+    const isLate = manner.retryFor !== undefined && manner.retryFor.secondsLeft() < 1;
+    const call = new Call(this.#settings, isLate ? undefined : manner.retryFor);
+    const task = { call, record, wanted, ready, isFresh: ready !== undefined || record.state === "correctable", manner };
     const outgoing: Outgoing<Reservation> = {
       method: record.method,
       path: record.path.toLowerCase(), // one request, however the id was typed
-      headers: options.respondAsync ? { Prefer: "respond-async" } : {},
+      headers: manner.respondAsync || manner.handOver ? { Prefer: "respond-async" } : {},
+      also: manner.handOver ? [202] : [],
       success: record.method === "POST" ? 201 : 200,
       isExpected: isReservation,
     };
     return this.#located(() => task.record, async () => {
       try {
+        if (isLate) await call.repeat(() => this.#giveUpUnlessAccepted(task));
         return await call.repeat(() => this.#attempt(task, outgoing));
       } catch (error) {
         if (!(error instanceof OutcomeUnknown)) throw error;
@@ -129,13 +153,20 @@ export class Intents {
     });
   }
 
+  /** After `retryFor`, only a server that has the key may get the request: it knows the deadline, and has the outcome. */
+  async #giveUpUnlessAccepted({ call, record }: Task): Promise<void> {
+    if ((await askForKey(call, record)) !== undefined) return;
+    await this.#save({ ...record, state: "correctable", given_up: true, lost: record.lost || record.state === "open" });
+    throw new OutcomeUnknown("retryFor has run out, and the server does not know this change; read the reservation", undefined, call.attempts);
+  }
+
   /** A request with our reference shows that the policy could be read. */
   #expectPolicy(record: IntentRecord): void {
     if (!isUnsent(record) && referenceOf(record.request) === record.intent) this.#server.expectPolicy();
   }
 
   /** Sends the request once, after making sure that it cannot book twice. */
-  async #attempt(task: Task, outgoing: Outgoing<Reservation>): Promise<Answer> {
+  async #attempt(task: Task, outgoing: Outgoing<Reservation>): Promise<Reply> {
     const { call } = task;
     // After a sleep, another process may have continued the intent long ago.
     if (task.ready === undefined || !isRecent(task.ready)) {
@@ -157,6 +188,7 @@ export class Intents {
       task.isFresh = false;
       throw error;
     }
+    if (done.status === 202) return { reservation: done.body, etag: done.etag, replayed: false, attempts: call.attempts, accepted: true };
     return this.#conclude(task, { status: done.status, etag: done.etag, body: done.body }, done.replayed);
   }
 
@@ -178,19 +210,19 @@ export class Intents {
         if (found.status < 400) return found;
       }
     }
-    const opened = await this.#opened(record, wanted, facts);
+    const opened = await this.#opened(record, wanted, facts, task.manner);
     if (opened !== task.record) task.record = await this.#save(opened);
     return task.record.answer ?? undefined;
   }
 
   /** The record as it must be stored before its request is sent. */
-  async #opened(record: IntentRecord, wanted: SavedRequest, facts: ServerFacts): Promise<IntentRecord> {
+  async #opened(record: IntentRecord, wanted: SavedRequest, facts: ServerFacts, { retryFor }: Manner): Promise<IntentRecord> {
     const { intent, request, replaced } = record;
     if (record.state !== "correctable") {
       const next = respelled(request, wanted);
       return next === request ? record : { ...record, request: next };
     }
-    const opened = { ...record, state: "open" as const, ...(await this.#identity()) };
+    const opened = { ...record, state: "open" as const, retry_until_ms: retryFor?.untilMs() ?? null, given_up: false, ...(await this.#identity()) };
     if (isUnsent(record)) return { ...opened, request: withReference(intent, wanted, facts), created_at_ms: Math.floor(facts.now) };
     if (isSame(intent, request, wanted)) return { ...opened, request: respelled(request, wanted) };
     return { ...opened, request: withReference(intent, wanted, facts), replaced: [...replaced, request] };
@@ -232,6 +264,10 @@ export class Intents {
       const request = record.replaced.at(-1) ?? record.request;
       const restored = { ...record, request, replaced: record.replaced.slice(0, -1), state: "correctable" as const };
       return this.#finishStored(task, await this.#save(restored), error);
+    }
+    if (error.code === "version-stale") {
+      // The server has no such key, and a version never returns. So no earlier attempt can still take effect.
+      return this.#finishStored(task, await this.#save({ ...record, state: "correctable", given_up: true }), error);
     }
     if (error instanceof NeedsCorrection && task.isFresh) {
       return this.#finishStored(task, await this.#save({ ...record, state: "correctable" }), error);

@@ -5,8 +5,9 @@ import math
 import time
 import uuid
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any, cast
 from urllib.parse import quote
 
@@ -14,12 +15,14 @@ from ._call import Call, Server
 from ._errors import DamagedRecord, IntentMismatch, KeyReused, NeedsCorrection, OutcomeUnknown, Rejected, ReservationError, refused
 from ._io import Io
 from ._json import decode, encode
-from ._lookup import CHECK_IT, find_out, is_old
+from ._lookup import CHECK_IT, ask_for_key, find_out, is_old
 from ._models import Problem, Reservation
 from ._record import Record, SavedAnswer, SavedRequest, check, is_same, is_unsent, respelled, spellings, with_reference
 from ._response import Inconclusive
+from ._retry_for import RetryFor
 from ._settings import Settings
 from ._store import AnyStore
+from ._unfinished import next_time_us, oldest_first
 
 _REMEMBER_SERVER = 600.0
 _REPEAT_IT = "which may have taken effect; repeat that request, because a new intent could book twice"
@@ -45,6 +48,23 @@ class Answer:
     attempts: int
 
 
+class Accepted(Answer):
+    """The 202 of a change. Its reservation has the old values, so no caller gets it."""
+
+
+@dataclass(frozen=True)
+class Manner:
+    """How one call sends the request of an intent."""
+
+    respond_async: bool = False
+    #: A 202 ends the call with `Accepted`.
+    hand_over: bool = False
+    retry_for: RetryFor | None = None
+
+    def until_ms(self) -> int | None:
+        return None if self.retry_for is None else self.retry_for.until_ms()
+
+
 class Intents:
     """One implementation for `Client` and `AsyncClient`. Only ``io`` waits, so it decides whether a thread is blocked."""
 
@@ -58,16 +78,16 @@ class Intents:
         # How many more refusals of the policy count as a passing fault of a gateway.
         self._doubts = 2.0
 
-    def call(self) -> Call:
-        return Call(self._io, self._settings)
+    def call(self, retry_for: RetryFor | None = None) -> Call:
+        return Call(self._io, self._settings, retry_for)
 
-    async def send(self, intent: str, method: str, path: str, given: SavedRequest, respond_async: bool = False) -> Answer:
-        """Sends the request under the intent's key until its outcome is final."""
+    async def send(self, intent: str, method: str, path: str, given: SavedRequest, manner: Manner) -> Answer:
+        """Sends the request under the intent's key until its outcome is final, or it is handed over."""
         if not isinstance(intent, str):
             raise TypeError(f"intent must be a string, such as 'order-17', not {intent!r}")
         if not intent:  # an order without a number would share its booking with the next one
             raise ValueError("intent must name the operation, such as 'order-17', not ''")
-        call = self.call()
+        call = self.call(manner.retry_for)
         with _named(intent):
             intent = await self._stored_name(intent)
             wanted = Record(
@@ -82,13 +102,15 @@ class Intents:
                 answer=None,
                 token=self._settings.token,
                 witness=self._witness,
+                begun_at_us=next_time_us(),
+                retry_until_ms=manner.until_ms(),
             )
             # Fails before anything is stored if the request is not valid JSON. Also turns tuples into lists, as stores do.
             wanted = cast(Record, decode(encode(wanted)))
             given = wanted["request"]
             server = self._remembered_server()
             if server is not None:
-                wanted = self._opened(wanted, given, server)
+                wanted = self._opened(wanted, given, server, manner)
             # The key must be durable before the first attempt, so that a retry after a crash uses the same one.
             record = check(intent, await self._io.call(self._store.begin, intent, wanted))
             # The server reads an id in capitals as the same id.
@@ -96,7 +118,7 @@ class Intents:
                 raise IntentMismatch(f"this intent was started with another operation, {_REPEAT_IT}")
             if record["state"] != "correctable" and not is_same(intent, record["request"], given):
                 raise IntentMismatch(f"this intent was started with another request, {_REPEAT_IT}. {_REPLACE_IT}")
-            return await self._settle(call, record, given, server if record["key"] == wanted["key"] else None, respond_async)
+            return await self._settle(call, record, given, server if record["key"] == wanted["key"] else None, manner)
 
     async def look_up(self, intent: str) -> Answer | None:
         call = self.call()
@@ -123,8 +145,12 @@ class Intents:
                 return None if is_unsent(record) else await call.repeat(ask)
 
     async def unfinished(self) -> list[str]:
-        found: list[str] = await self._io.call(self._method("unfinished"))
-        return found
+        """The client sorts and filters, so that a store of the caller needs neither."""
+        records: dict[str, Record | None] = dict.fromkeys(await self._io.call(self._method("unfinished")))
+        for intent in records:
+            with suppress(DamagedRecord):  # `resume` reports it
+                records[intent] = await self._find(intent)
+        return oldest_first(records)
 
     async def resume(self, wanted: Callable[[str], bool | Awaitable[bool]]) -> AsyncIterator[tuple[str, Answer | ReservationError]]:
         for intent in await self.unfinished():
@@ -136,19 +162,23 @@ class Intents:
                     record = await self._find(intent)
                     if record is None or not is_wanted:
                         continue
-                    outcome: Answer | ReservationError = await self._settle(self.call(), record, record["request"], None, False)
+                    until = record.get("retry_until_ms")
+                    manner = Manner(retry_for=None if until is None else RetryFor(until / 1000 - time.time()))
+                    call = self.call(manner.retry_for)
+                    outcome: Answer | ReservationError = await self._settle(call, record, record["request"], None, manner)
             except ReservationError as error:
                 outcome = error
             yield intent, outcome
 
-    async def _settle(self, call: Call, record: Record, given: SavedRequest, ready: Server | None, respond_async: bool) -> Answer:
+    async def _settle(self, call: Call, record: Record, given: SavedRequest, ready: Server | None, manner: Manner) -> Answer:
         """With ``ready``, the record was begun just now with the server's time, so its request can be sent at once."""
         if _is_final(record):
             return self._finish(call, record, given)
         self._expect_policy(record)
         # True while the server cannot have accepted any request under this key.
         is_refused = ready is not None or record["state"] == "correctable"
-        prefer = {"Prefer": "respond-async"} if respond_async else {}
+        prefer = {"Prefer": "respond-async"} if manner.respond_async or manner.hand_over else {}
+        also = (202,) if manner.hand_over else ()
 
         async def attempt() -> Answer:
             nonlocal record, is_refused, ready, prefer
@@ -162,7 +192,7 @@ class Intents:
                         return await self._conclude(call, record, given, found)
                     if found is None:
                         record = record | {"state": "correctable", "created_at_ms": 0}
-                opened = self._opened(record, given, server)
+                opened = self._opened(record, given, server, manner)
                 record = record if opened == record else await self._save(opened)
                 if _is_final(record):
                     return self._finish(call, record, given)
@@ -174,7 +204,7 @@ class Intents:
             success = 201 if record["method"] == "POST" else 200
             try:
                 path, body = record["path"].lower(), record["request"]["body"]  # one request, however the id was typed
-                done = await call.send(record["method"], path, success, headers=headers, body=body, may_send=server.is_recent)
+                done = await call.send(record["method"], path, success, headers=headers, body=body, may_send=server.is_recent, also=also)
             except Inconclusive as inconclusive:
                 is_refused = False
                 if inconclusive.accepted:
@@ -182,11 +212,16 @@ class Intents:
                 raise
             except ReservationError as error:
                 return await self._refuse(call, record, given, error, is_refused)
+            if done.status == 202:
+                return Accepted(cast(Reservation, done.body), done.etag, False, call.attempts)
             answer = SavedAnswer(status=done.status, etag=done.etag, body=done.body)
             return await self._conclude(call, record, given, answer, done.replayed)
 
         with self._located(lambda: record):
             try:
+                if manner.retry_for is not None and manner.retry_for.seconds_left() < 1:
+                    call = self.call()
+                    await call.repeat(partial(self._give_up_unless_accepted, call, record))
                 return await call.repeat(attempt)
             except (OutcomeUnknown, NeedsCorrection, KeyReused):
                 # Another call may have stored the final response meanwhile.
@@ -195,7 +230,15 @@ class Intents:
                     return self._finish(call, stored, given)
                 raise
 
-    def _opened(self, record: Record, given: SavedRequest, server: Server) -> Record:
+    async def _give_up_unless_accepted(self, call: Call, record: Record) -> None:
+        """After ``retry_for``, only a server that has the key may get the request: it knows the deadline, and has the outcome."""
+        if await ask_for_key(call, record) is None:
+            await self._save(record | {"state": "correctable", "given_up": True, "lost": record.get("lost") or record["state"] == "open"})
+            raise OutcomeUnknown(
+                "retry_for has run out, and the server does not know this change; read the reservation", attempts=call.attempts
+            )
+
+    def _opened(self, record: Record, given: SavedRequest, server: Server, manner: Manner) -> Record:
         """The record as it must be stored before an attempt. ``created_at_ms`` is 0 if the key counts as new."""
         if record["state"] == "open":
             return {**record, "request": respelled(record["request"], given)}
@@ -213,6 +256,8 @@ class Intents:
             "replaced": replaced,
             "token": self._settings.token,
             "witness": self._witness,
+            "retry_until_ms": manner.until_ms(),
+            "given_up": False,
         }
 
     async def _refuse(self, call: Call, record: Record, given: SavedRequest, error: ReservationError, is_refused: bool) -> Answer:
@@ -230,6 +275,9 @@ class Intents:
             # After a correction, the version before it may own the key, so restore that one.
             *replaced, request = [*record["replaced"], record["request"]][: len(record["replaced"]) or 1]
             await self._save(record | {"state": "correctable", "request": request, "replaced": replaced})
+        elif error.code == "version-stale":
+            # The server has no such key, and a version never returns. So no earlier attempt can still take effect.
+            await self._save(record | {"state": "correctable", "given_up": True})
         elif is_refused:
             await self._save(record | {"state": "correctable"})
         raise error
