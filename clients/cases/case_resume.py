@@ -31,7 +31,7 @@ def resume_sends_the_oldest_change_first(c: Case) -> None:
     change = change_of(c.call())
     bodies = {"time": TIME, "note": NOTE, "two": {"quantity": 2}, "one": {"quantity": 1}}
     for (intent, body), language in zip(bodies.items(), [c.language, *LANGUAGES], strict=True):
-        assert c.call(**change | {"intent": intent, "body": body}, language=language, deadline=0)["result"] == "unknown"
+        assert c.call(**dict(change, intent=intent, body=body), language=language, deadline=0)["result"] == "unknown"
     assert unfinished(c) == list(bodies)
     outcomes = c.call(operation="resume", wanted=list(bodies))["outcomes"]
     assert outcomes == dict.fromkeys(bodies, "needs-correction") | {"time": "done"}, outcomes
@@ -41,11 +41,11 @@ def resume_sends_the_oldest_change_first(c: Case) -> None:
 @faults(p.pass_through, p.pass_through, BUSY, p.pass_through, p.kill_before)
 def resume_skips_a_change_that_got_409_and_412_until_it_is_corrected(c: Case) -> None:
     change = change_of(c.call())
-    other = c.call(**change | {"intent": "note", "body": NOTE})
+    other = c.call(**dict(change, intent="note", body=NOTE))
     stale = c.call(**change)
     assert (stale["code"], stale["attempts"], unfinished(c)) == ("version-stale", 2, []), stale
     assert c.call(operation="resume", wanted=["change/1"])["outcomes"] == {}
-    assert c.call(**change | {"if_match": other["etag"]})["result"] == "killed"
+    assert c.call(**dict(change, if_match=other["etag"]))["result"] == "killed"
     assert c.call(operation="resume", wanted=["change/1"])["outcomes"] == {"change/1": "done"}
     assert c.call(operation="get", id=change["id"])["quantity"] == 5
 
@@ -53,7 +53,7 @@ def resume_skips_a_change_that_got_409_and_412_until_it_is_corrected(c: Case) ->
 @faults(p.pass_through, p.pass_through, p.problem(401, "unauthenticated", "corrected"))
 def resume_continues_a_corrected_change_whose_token_was_refused(c: Case) -> None:
     change = change_of(c.call())
-    assert c.call(**change | {"if_match": '"0"'})["code"] == "version-stale"
+    assert c.call(**dict(change, if_match='"0"'))["code"] == "version-stale"
     assert c.call(**change)["code"] == "unauthenticated"
     assert unfinished(c) == ["change/1"]
 
