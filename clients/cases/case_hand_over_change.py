@@ -8,7 +8,7 @@ from typing import Any
 import proxy as p
 from case import Case, faults
 from case_hand_over import NOT_ACCEPTED
-from case_resume import change_of, patches, unfinished
+from case_resume import change_of, edited, patches, unfinished
 from outage import DOWN, behind_a_proxy, until
 
 
@@ -52,7 +52,7 @@ def hand_over_change_repeats_until_the_server_itself_accepts(c: Case) -> None:
     change = hand_over_of(c.call())
     assert c.call(**change)["result"] == "nothing"
     assert [seen.prefer for seen in c.proxy.seen[1:]] == ["respond-async"] * (len(NOT_ACCEPTED) + 2), c.proxy.seen
-    assert c.call(**dict(change, body={"quantity": 6}))["result"] == "intent-mismatch"
+    assert c.call(**edited(change, body={"quantity": 6}))["result"] == "intent-mismatch"
     assert c.call(operation="resume", wanted=["change/1"])["outcomes"] == {"change/1": "done"}
     stored = c.call(**change)
     assert (stored["quantity"], stored["attempts"], unfinished(c)) == (5, 0, []), stored
@@ -76,7 +76,7 @@ def hand_over_change_is_not_sent_after_its_limit(c: Case) -> None:
     let_the_limit_pass(c)
     assert c.call(operation="resume", wanted=["change/1"])["outcomes"] == {"change/1": "unknown"}
     for intent in ("change/1", "change/2"):
-        assert "has run out" in c.call(**dict(change, intent=intent), retry_for=0.9)["message"]
+        assert "has run out" in c.call(**edited(change, intent=intent), retry_for=0.9)["message"]
     assert (len(patches(c)), unfinished(c), c.record("change/1")["lost"]) == (1, [], True)
     assert outcome_of(c, change)["quantity"] == 5, "the caller may ask again"
 

@@ -17,6 +17,10 @@ def change_of(made: dict[str, Any]) -> dict[str, Any]:
     return {"operation": "change", "intent": "change/1", "id": made["id"], "if_match": made["etag"], "body": {"quantity": 5}}
 
 
+def edited(change: dict[str, Any], **members: Any) -> dict[str, Any]:
+    return change | members
+
+
 def unfinished(c: Case) -> list[str]:
     return list(c.call(operation="unfinished")["intents"])
 
@@ -31,7 +35,7 @@ def resume_sends_the_oldest_change_first(c: Case) -> None:
     change = change_of(c.call())
     bodies = {"time": TIME, "note": NOTE, "two": {"quantity": 2}, "one": {"quantity": 1}}
     for (intent, body), language in zip(bodies.items(), [c.language, *LANGUAGES], strict=True):
-        assert c.call(**dict(change, intent=intent, body=body), language=language, deadline=0)["result"] == "unknown"
+        assert c.call(**edited(change, intent=intent, body=body), language=language, deadline=0)["result"] == "unknown"
     assert unfinished(c) == list(bodies)
     outcomes = c.call(operation="resume", wanted=list(bodies))["outcomes"]
     assert outcomes == dict.fromkeys(bodies, "needs-correction") | {"time": "done"}, outcomes
@@ -41,11 +45,11 @@ def resume_sends_the_oldest_change_first(c: Case) -> None:
 @faults(p.pass_through, p.pass_through, BUSY, p.pass_through, p.kill_before)
 def resume_skips_a_change_that_got_409_and_412_until_it_is_corrected(c: Case) -> None:
     change = change_of(c.call())
-    other = c.call(**dict(change, intent="note", body=NOTE))
+    other = c.call(**edited(change, intent="note", body=NOTE))
     stale = c.call(**change)
     assert (stale["code"], stale["attempts"], unfinished(c)) == ("version-stale", 2, []), stale
     assert c.call(operation="resume", wanted=["change/1"])["outcomes"] == {}
-    assert c.call(**dict(change, if_match=other["etag"]))["result"] == "killed"
+    assert c.call(**edited(change, if_match=other["etag"]))["result"] == "killed"
     assert c.call(operation="resume", wanted=["change/1"])["outcomes"] == {"change/1": "done"}
     assert c.call(operation="get", id=change["id"])["quantity"] == 5
 
@@ -53,7 +57,7 @@ def resume_skips_a_change_that_got_409_and_412_until_it_is_corrected(c: Case) ->
 @faults(p.pass_through, p.pass_through, p.problem(401, "unauthenticated", "corrected"))
 def resume_continues_a_corrected_change_whose_token_was_refused(c: Case) -> None:
     change = change_of(c.call())
-    assert c.call(**dict(change, if_match='"0"'))["code"] == "version-stale"
+    assert c.call(**edited(change, if_match='"0"'))["code"] == "version-stale"
     assert c.call(**change)["code"] == "unauthenticated"
     assert unfinished(c) == ["change/1"]
 
