@@ -8,7 +8,7 @@ from typing import Any
 import proxy as p
 from case import Case, faults
 from case_hand_over import NOT_ACCEPTED
-from case_resume import change_of, edited, patches, unfinished
+from case_resume import LONG_OUTAGE, NOTE, change_of, edited, meanwhile, patches, unfinished
 from outage import DOWN, behind_a_proxy, until
 
 
@@ -90,3 +90,49 @@ def hand_over_change_fetches_the_outcome_after_its_limit(c: Case) -> None:
     change = hand_over_of(c.call(**change)) | {"intent": "change/2", "body": {"quantity": 6}}
     assert c.call(**change, retry_for=600)["result"] == "nothing"
     assert outcome_of(c, change, retry_for=0)["quantity"] == 6
+
+
+@faults(p.pass_through, p.kill_before)
+def hand_over_change_gives_resume_the_limit_of_a_later_call(c: Case) -> None:
+    """As at the server, a later call can shorten the limit, but not extend it."""
+    change = hand_over_of(c.call())
+    assert c.call(**change)["result"] == "killed"
+    for more in ({"retry_for": 900}, {"retry_for": 600}, {"retry_for": 1200}, {}):
+        c.proxy.server.question_faults = [LONG_OUTAGE]
+        assert c.call(**change, **more)["result"] == "unknown"
+    assert c.call(operation="resume", wanted=["change/1"])["outcomes"] == {"change/1": "done"}
+    assert "retry-for" in (c.proxy.seen[2].prefer or "") and limit(c.proxy.seen[2]) <= 600, c.proxy.seen[2]
+
+
+@faults(p.pass_through, p.kill_before)
+def hand_over_change_holds_no_change_back_after_its_limit(c: Case) -> None:
+    change = hand_over_of(c.call())
+    assert c.call(**change, retry_for=600)["result"] == "killed"
+    assert c.call(**edited(change, intent="note", body=NOTE), deadline=0)["result"] == "unknown"
+    let_the_limit_pass(c)
+    assert c.call(operation="resume", wanted=["change/1", "note"])["outcomes"] == {"change/1": "unknown", "note": "done"}
+
+
+@faults(p.pass_through, p.kill_before)
+def hand_over_change_stays_unfinished_if_it_is_accepted_while_resume_gives_up(c: Case) -> None:
+    change = hand_over_of(c.call())
+    assert c.call(**change, retry_for=600)["result"] == "killed"
+    let_the_limit_pass(c)
+    c.proxy.server.faults = [meanwhile(c, change)]
+    assert c.call(operation="resume", wanted=["change/1"], attempt_timeout=60, deadline=60)["outcomes"] == {"change/1": "unknown"}
+    assert c.call(operation="resume", wanted=["change/1"])["outcomes"] == {"change/1": "done"}
+
+
+@faults(
+    p.pass_through,
+    p.kill_before,
+    p.respond_with(200, {"operation": "changeReservation", "state": "in_progress", "reservation_id": None}),
+    p.problem(503, "booking-system-unavailable", "same_key", 0),
+)
+def hand_over_change_is_not_sent_after_its_limit_if_the_server_drops_its_key(c: Case) -> None:
+    """The server drops a key without a 202 if its call had no effect. A 202 without a limit would give the change another day."""
+    change = hand_over_of(c.call())
+    assert c.call(**edited(change, operation="change"))["result"] == "killed"
+    late = c.call(**change, retry_for=0)
+    assert (late["result"], len(patches(c)), unfinished(c)) == ("unknown", 2, []), late
+    assert limit(c.proxy.seen[3]) == 1

@@ -11,6 +11,8 @@ from helpers import LANGUAGES
 
 TIME, NOTE = {"starts_at": "2031-05-02T15:00:00+09:00"}, {"note": "by the window"}
 BUSY = p.problem(409, "reservation-busy", "same_key", 0)
+#: The pause does not fit the deadline, so the call ends at once.
+LONG_OUTAGE = p.problem(503, "storage-unavailable", "same_key", 3000)
 
 
 def change_of(made: dict[str, Any]) -> dict[str, Any]:
@@ -87,3 +89,52 @@ def resume_continues_the_changes_that_0_19_0_stored(c: Case) -> None:
     assert outcomes == dict.fromkeys(intents, "needs-correction") | {"time": "done"}, outcomes
     assert [seen.key for seen in c.proxy.seen[1:]] == [f'"{c.record(intent)["key"]}"' for intent in intents]
     assert unfinished(c) == []
+
+
+@faults(p.pass_through, p.pass_through, LONG_OUTAGE)
+def resume_holds_a_change_back_while_an_earlier_one_is_open(c: Case) -> None:
+    """Only `note` could make the ETag of `time` stale."""
+    change, other = change_of(c.call()), change_of(c.call(intent="order/2"))
+    changes = {
+        "time": edited(change, body=TIME),
+        "note": edited(change, body=NOTE),
+        "stale": edited(change, if_match='"0"'),
+        "other": other,
+    }
+    for intent, each in changes.items():
+        assert c.call(**edited(each, intent=intent), deadline=0)["result"] == "unknown"
+    outcomes = c.call(operation="resume", wanted=list(changes))["outcomes"]
+    assert outcomes == {"time": "unknown", "note": "unknown", "stale": "needs-correction", "other": "done"}, outcomes
+    assert (NOTE in patches(c), unfinished(c)) == (False, ["time", "note"])
+    assert c.call(operation="resume", wanted=list(changes))["outcomes"] == {"time": "done", "note": "needs-correction"}
+
+
+@faults()
+def resume_continues_a_correction_that_was_made_in_an_outage(c: Case) -> None:
+    change = change_of(c.call())
+    assert c.call(**edited(change, if_match='"0"'))["code"] == "version-stale"
+    c.proxy.server.question_faults = [LONG_OUTAGE]
+    assert c.call(**change)["result"] == "unknown"
+    assert c.call(operation="resume", wanted=["change/1"])["outcomes"] == {"change/1": "done"}
+    assert c.call(operation="get", id=change["id"])["quantity"] == 5
+
+
+def meanwhile(c: Case, *changes: dict[str, Any]) -> p.Fault:
+    """Delays the server's response until another process has handed these changes over."""
+
+    def fault(x: p.Exchange) -> None:
+        response = x.forward()
+        for change in changes:
+            c.call(**edited(change, operation="hand-over-change"))
+        x.respond(*response)
+
+    return fault
+
+
+@faults()
+def resume_continues_a_correction_that_overtook_a_412(c: Case) -> None:
+    change = change_of(c.call())
+    stale = edited(change, if_match='"0"')
+    c.proxy.server.faults = [meanwhile(c, stale, change)]
+    assert c.call(**stale, attempt_timeout=60, deadline=60)["code"] == "version-stale"
+    assert c.call(operation="resume", wanted=["change/1"])["outcomes"] == {"change/1": "done"}

@@ -1,5 +1,6 @@
 //! The client: creates, changes, cancels, reads and looks up reservations.
 
+use std::collections::HashMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
@@ -16,7 +17,7 @@ use crate::response::Success;
 use crate::retry_for::RetryFor;
 use crate::server::Server;
 use crate::store::NoStore;
-use crate::unfinished::oldest_first;
+use crate::unfinished::{is_given_up, oldest_first};
 use crate::{
     Booking, ChangeReservation, Error, Extras, IntentRecord, IntentStore, NewReservation, Problem,
     Reservation, SavedAnswer, SavedRequest,
@@ -395,9 +396,10 @@ impl Client {
         mut wanted: impl FnMut(&str) -> bool,
     ) -> std::io::Result<Vec<(String, Result<Answer, Error>)>> {
         let mut outcomes = Vec::new();
+        let mut open_changes = HashMap::new();
         for intent in self.unfinished()? {
             let outcome = if wanted(&intent) {
-                self.resume_one(&intent).await
+                self.resume_in_turn(&intent, &mut open_changes).await
             } else {
                 // Fails for a damaged record: the program may not know the name under which it is
                 // listed.
@@ -412,18 +414,42 @@ impl Client {
     /// there is no such intent.
     ///
     /// Use it to learn each outcome at once, because [`Client::resume`] returns only after the last
-    /// intent.
+    /// intent. After [`Error::OutcomeUnknown`], do not go on to a later change of that reservation,
+    /// or the earlier one may get 412.
     ///
     /// # Errors
     /// Like [`Client::create`] or [`Client::change`].
     pub async fn resume_one(&self, intent: &str) -> Result<Option<Answer>, Error> {
+        self.resume_in_turn(intent, &mut HashMap::new()).await
+    }
+
+    /// `open_changes` has the open change of each version of a reservation. A later change of that
+    /// version would leave it only a 412.
+    async fn resume_in_turn(
+        &self,
+        intent: &str,
+        open_changes: &mut HashMap<(String, String), String>,
+    ) -> Result<Option<Answer>, Error> {
         let Some(record) = self.stored(intent)? else { return Ok(None) };
+        let version =
+            record.request.if_match.clone().map(|etag| (record.path.to_ascii_lowercase(), etag));
+        if let Some(earlier) = version.as_ref().and_then(|version| open_changes.get(version)) {
+            let reason = format!(
+                "this change waits for the outcome of intent {earlier:?}; resume again later"
+            );
+            return Err(unknown(reason, 0).with_intent(intent));
+        }
         let request = record.request.clone();
         let retry_for = record.retry_until_ms.map(RetryFor::until);
-        self.continue_with(record, request, None, Manner { retry_for, ..Manner::default() })
-            .await
-            .map(|reply| Some(reply.answer))
-            .map_err(|error| error.with_intent(intent))
+        let outcome = self
+            .continue_with(record, request, None, Manner { retry_for, ..Manner::default() })
+            .await;
+        if let (Some(version), Err(Error::OutcomeUnknown { .. })) = (version, &outcome)
+            && !self.stored(intent)?.as_ref().is_some_and(is_given_up)
+        {
+            open_changes.insert(version, intent.to_owned());
+        }
+        outcome.map(|reply| Some(reply.answer)).map_err(|error| error.with_intent(intent))
     }
 
     fn stored(&self, intent: &str) -> Result<Option<IntentRecord>, Error> {

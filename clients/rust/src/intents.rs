@@ -17,11 +17,14 @@ use crate::response::{Failure, Inconclusive};
 use crate::retry_for::RetryFor;
 use crate::server::{Facts, is_old};
 use crate::spelling::other_case;
-use crate::unfinished::next_time_us;
+use crate::unfinished::{next_time_us, renewed};
 use crate::{Answer, Client, Error, IntentRecord, SavedAnswer, SavedRequest, State};
 
 const CHECK_IT: &str =
     "check whether the request took effect, because a new intent could book twice";
+/// The server may know a key that it has not accepted. Its 202 must not give that change a new
+/// deadline.
+const LATE: &str = "respond-async, retry-for=1";
 
 /// How one call sends the request of an intent.
 #[derive(Clone, Copy, Default)]
@@ -56,7 +59,7 @@ struct Task<'a> {
     is_fresh: bool,
     prefer: Option<String>,
     manner: Manner,
-    /// `retry_for` had run out when the call began, and the server has not shown the key yet.
+    /// `retry_for` had run out when the call began.
     is_late: bool,
 }
 
@@ -98,14 +101,21 @@ impl Client {
         // Fails before anything is stored if the request cannot be sent.
         request(&self.settings, &Outgoing::keyed(&unsent, None), self.settings.attempt_timeout)?;
         let facts = self.server.remembered();
-        let begun = facts
-            .map_or_else(|| unsent.clone(), |facts| self.opened(&unsent, &wanted, facts, manner));
+        let begun =
+            facts.map_or_else(|| unsent.clone(), |facts| self.opened(&unsent, &wanted, facts));
         // The key must be durable before the first attempt, so that a retry after a crash uses the
         // same one.
-        let record = self.checked(intent, self.store.begin_intent(&begun))?;
+        let mut record = self.checked(intent, self.store.begin_intent(&begun))?;
         // The server reads an id in capitals as the same id.
         if record.method != begun.method || !record.path.eq_ignore_ascii_case(&begun.path) {
             return Err(Error::IntentMismatch { intent: intent.to_owned() });
+        }
+        if record.state != State::Correctable {
+            check_is_same(&record, &wanted)?;
+        }
+        let latest = renewed(&record, &wanted, begun.retry_until_ms);
+        if latest != record {
+            record = self.save(&latest)?;
         }
         let ready = facts.filter(|_| record.key == begun.key);
         self.continue_with(record, wanted, ready, manner).await
@@ -119,10 +129,8 @@ impl Client {
         ready: Option<Facts>,
         manner: Manner,
     ) -> Result<Reply, Error> {
-        if record.state != State::Correctable {
+        if let Some(answer) = record.answer.clone() {
             check_is_same(&record, &wanted)?;
-        }
-        if let Some(answer) = record.answer {
             return finish(answer, false, 0).map(Reply::from);
         }
         let mut call = Call::new(&self.settings).map_err(|error| self.located(error, &record))?;
@@ -132,7 +140,9 @@ impl Client {
         }
         self.expect_policy(&record);
         let is_fresh = ready.is_some() || record.state == State::Correctable;
-        let prefer = manner.respond_async.then(|| "respond-async".to_owned());
+        let prefer =
+            if is_late { Some(LATE) } else { manner.respond_async.then_some("respond-async") };
+        let prefer = prefer.map(str::to_owned);
         let mut task = Task { call, record, wanted, ready, is_fresh, prefer, manner, is_late };
         loop {
             let error = match self.attempt(&mut task).await {
@@ -194,16 +204,20 @@ impl Client {
         Ok(found)
     }
 
-    /// After `retry_for`, only a server that has the key may get the request: it knows the
-    /// deadline, and has the outcome.
-    async fn give_up_unless_accepted(&self, task: &mut Task<'_>) -> Result<(), Failure> {
+    /// After `retry_for`, only a server that has the key may get the request. It can drop
+    /// the key between two attempts.
+    async fn give_up_unless_known(&self, task: &mut Task<'_>) -> Result<(), Failure> {
         if ask_for_key(&mut task.call, &task.record).await?.is_some() {
             return Ok(());
         }
         let mut record = task.record.clone();
-        record.lost |= record.state == State::Open;
-        (record.state, record.given_up) = (State::Correctable, true);
-        self.save(&record)?;
+        let current = self.checked(&record.intent, self.store.begin_intent(&record))?;
+        // With another limit, the caller has asked again meanwhile.
+        if current.retry_until_ms == record.retry_until_ms {
+            record.lost |= record.state == State::Open;
+            (record.state, record.given_up) = (State::Correctable, true);
+            self.save(&record)?;
+        }
         let reason =
             "retry_for has run out, and the server does not know this change; read the reservation";
         Err(unknown(reason, task.call.attempts).into())
@@ -212,8 +226,7 @@ impl Client {
     /// Sends the request once, after making sure that it cannot book twice.
     async fn attempt(&self, task: &mut Task<'_>) -> Result<Reply, Failure> {
         if task.is_late {
-            self.give_up_unless_accepted(task).await?;
-            task.is_late = false;
+            self.give_up_unless_known(task).await?;
         }
         // After a sleep, another process may have continued the intent long ago.
         if !task.ready.take().is_some_and(|facts| facts.is_recent()) {
@@ -255,7 +268,7 @@ impl Client {
         task: &mut Task<'_>,
         facts: Facts,
     ) -> Result<Option<SavedAnswer>, Failure> {
-        let Task { call, record, wanted, manner, .. } = task;
+        let Task { call, record, wanted, .. } = task;
         let mut ready = record.clone();
         if !is_unsent(record) && is_old(record, facts, self.settings.keep_for) {
             match ask_for_key(call, record).await? {
@@ -284,7 +297,7 @@ impl Client {
                 Some(_) => {}
             }
         }
-        ready = self.opened(&ready, wanted, facts, *manner);
+        ready = self.opened(&ready, wanted, facts);
         if ready != *record {
             *record = self.save(&ready)?;
         }
@@ -292,20 +305,13 @@ impl Client {
     }
 
     /// The record as it must be stored before its request is sent.
-    fn opened(
-        &self,
-        record: &IntentRecord,
-        wanted: &SavedRequest,
-        facts: Facts,
-        manner: Manner,
-    ) -> IntentRecord {
+    fn opened(&self, record: &IntentRecord, wanted: &SavedRequest, facts: Facts) -> IntentRecord {
         let mut opened = record.clone();
         if record.state != State::Correctable {
             respell(&mut opened.request, wanted);
             return opened;
         }
         (opened.state, opened.given_up) = (State::Open, false);
-        opened.retry_until_ms = manner.retry_for.map(RetryFor::until_ms);
         (opened.token, opened.witness) = self.identity();
         if is_unsent(record) {
             opened.request = with_reference(&record.intent, wanted.clone(), facts);
@@ -390,6 +396,9 @@ impl Client {
             // The server has no such key, and a version never returns. So no earlier attempt can
             // still take effect.
             Error::NeedsCorrection { problem, .. } if problem.code == "version-stale" => {
+                if !is_same(&record.intent, &current.request, &record.request) {
+                    return Err(error.into()); // another call has corrected it meanwhile
+                }
                 record.given_up = true;
             }
             Error::NeedsCorrection { .. } if task.is_fresh => {}
@@ -482,7 +491,7 @@ impl Client {
     }
 }
 
-fn is_unsent(record: &IntentRecord) -> bool {
+pub(crate) fn is_unsent(record: &IntentRecord) -> bool {
     record.state == State::Correctable && record.created_at_ms == 0
 }
 

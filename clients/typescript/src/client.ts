@@ -176,10 +176,11 @@ export class Client {
    *   An earlier attempt may still have booked it, so also call `cancelOrder`.
    */
   async *resume(wanted: (intent: string) => boolean | Promise<boolean>): AsyncGenerator<Resumed, void> {
+    const openChanges = new Map<string, string>();
     for (const intent of await this.#intents.unfinished()) {
       const isWanted = await wanted(intent);
       try {
-        const answer = await this.#intents.resume(intent, isWanted);
+        const answer = await this.#intents.resume(intent, isWanted, openChanges);
         if (answer !== undefined) yield { intent, answer };
       } catch (error) {
         yield { intent, error };

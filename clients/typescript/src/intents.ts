@@ -11,8 +11,8 @@ import { Inconclusive, type Success } from "./response.js";
 import { RetryFor } from "./retry-for.js";
 import { isOld, isRecent, Server, type ServerFacts } from "./server.js";
 import type { Settings } from "./settings.js";
-import { check, type AnyStore, type IntentRecord, type SavedAnswer, type SavedRequest } from "./store.js";
-import { nextTimeUs, oldestFirst, type Listed } from "./unfinished.js";
+import { check, isUnsent, type AnyStore, type IntentRecord, type SavedAnswer, type SavedRequest } from "./store.js";
+import { isGivenUp, nextTimeUs, oldestFirst, renewed, type Listed } from "./unfinished.js";
 
 /** How one call sends the request of an intent. */
 export interface Manner {
@@ -35,9 +35,12 @@ interface Task {
   ready: ServerFacts | undefined;
   /** No attempt so far can have been accepted. */
   isFresh: boolean;
-  manner: Manner;
+  /** `retryFor` had run out when the call began. */
+  isLate: boolean;
 }
 
+// The server may know a key that it has not accepted. Its 202 must not give that change a new deadline.
+const LATE = "respond-async, retry-for=1";
 const REPEAT_IT = "which may have taken effect; repeat that request, because a new intent could book twice";
 const REPLACE_IT =
   "If it booked this same order with another item or name, cancel that reservation by its id, " +
@@ -72,23 +75,37 @@ export class Intents {
       const wanted = unsent.request;
       const facts = this.#server.remembered();
       // The key must be durable before the first attempt, so that a retry after a crash uses the same one.
-      const record = check(intent, await this.#store.begin(intent, facts ? await this.#opened(unsent, wanted, facts, manner) : unsent));
+      const record = check(intent, await this.#store.begin(intent, facts ? await this.#opened(unsent, wanted, facts) : unsent));
       // The server reads an id in capitals as the same id.
       if (record.method !== method || record.path.toLowerCase() !== path.toLowerCase()) {
         throw new IntentMismatch(`this intent was started with another operation, ${REPEAT_IT}`);
       }
-      return this.#settle(record, wanted, record.key === key ? facts : undefined, manner);
+      if (record.state !== "correctable") checkIsSame(record, wanted);
+      const latest = renewed(record, wanted, times.retry_until_ms);
+      return this.#settle(latest === record ? record : await this.#save(latest), wanted, record.key === key ? facts : undefined, manner);
     });
   }
 
-  /** Continues a wanted intent with its stored request. Returns `undefined` if there is no such intent. */
-  async resume(intent: string, isWanted: boolean): Promise<Answer | undefined> {
+  /**
+   * Continues a wanted intent with its stored request. Returns `undefined` if there is no such intent.
+   *
+   * @param openChanges the open change of each version of a reservation. A later change of that version would leave it only a 412.
+   */
+  async resume(intent: string, isWanted: boolean, openChanges: Map<string, string>): Promise<Answer | undefined> {
     return named(intent, async () => {
       // Throws for a damaged record, wanted or not: the program may not know the name under which it is listed.
       const record = await this.#find(intent);
       if (record === undefined || !isWanted) return undefined;
+      const version = `${record.path.toLowerCase()} ${record.request.if_match}`;
+      const earlier = openChanges.get(version);
+      if (earlier !== undefined) throw new OutcomeUnknown(`this change waits for the outcome of intent ${JSON.stringify(earlier)}; resume again later`);
       const until = record.retry_until_ms;
-      return this.#settle(record, record.request, undefined, { retryFor: until ? new RetryFor(until - Date.now()) : undefined });
+      try {
+        return await this.#settle(record, record.request, undefined, { retryFor: until ? new RetryFor(until - Date.now()) : undefined });
+      } catch (error) {
+        if (error instanceof OutcomeUnknown && record.method === "PATCH" && !isGivenUp(await this.#find(intent))) openChanges.set(version, intent);
+        throw error;
+      }
     });
   }
 
@@ -128,23 +145,24 @@ export class Intents {
   }
 
   async #settle(record: IntentRecord, wanted: SavedRequest, ready: ServerFacts | undefined, manner: Manner): Promise<Reply> {
-    if (record.state !== "correctable") checkIsSame(record, wanted);
-    if (record.answer !== null) return finish(record.answer, false, 0);
+    if (record.answer !== null) {
+      checkIsSame(record, wanted);
+      return finish(record.answer, false, 0);
+    }
     this.#expectPolicy(record);
     const isLate = manner.retryFor !== undefined && manner.retryFor.secondsLeft() < 1;
     const call = new Call(this.#settings, isLate ? undefined : manner.retryFor);
-    const task = { call, record, wanted, ready, isFresh: ready !== undefined || record.state === "correctable", manner };
+    const task = { call, record, wanted, ready, isFresh: ready !== undefined || record.state === "correctable", isLate };
     const outgoing: Outgoing<Reservation> = {
       method: record.method,
       path: record.path.toLowerCase(), // one request, however the id was typed
-      headers: manner.respondAsync || manner.handOver ? { Prefer: "respond-async" } : {},
+      headers: isLate ? { Prefer: LATE } : manner.respondAsync || manner.handOver ? { Prefer: "respond-async" } : {},
       also: manner.handOver ? [202] : [],
       success: record.method === "POST" ? 201 : 200,
       isExpected: isReservation,
     };
     return this.#located(() => task.record, async () => {
       try {
-        if (isLate) await call.repeat(() => this.#giveUpUnlessAccepted(task));
         return await call.repeat(() => this.#attempt(task, outgoing));
       } catch (error) {
         if (!(error instanceof OutcomeUnknown)) throw error;
@@ -153,10 +171,14 @@ export class Intents {
     });
   }
 
-  /** After `retryFor`, only a server that has the key may get the request: it knows the deadline, and has the outcome. */
-  async #giveUpUnlessAccepted({ call, record }: Task): Promise<void> {
+  /** After `retryFor`, only a server that has the key may get the request. It can drop the key between two attempts. */
+  async #giveUpUnlessKnown(task: Task): Promise<void> {
+    const { call, record } = task;
     if ((await askForKey(call, record)) !== undefined) return;
-    await this.#save({ ...record, state: "correctable", given_up: true, lost: record.lost || record.state === "open" });
+    // With another limit, the caller has asked again meanwhile.
+    if ((await this.#current(task)).retry_until_ms === record.retry_until_ms) {
+      await this.#save({ ...record, state: "correctable", given_up: true, lost: record.lost || record.state === "open" });
+    }
     throw new OutcomeUnknown("retryFor has run out, and the server does not know this change; read the reservation", undefined, call.attempts);
   }
 
@@ -168,6 +190,7 @@ export class Intents {
   /** Sends the request once, after making sure that it cannot book twice. */
   async #attempt(task: Task, outgoing: Outgoing<Reservation>): Promise<Reply> {
     const { call } = task;
+    if (task.isLate) await this.#giveUpUnlessKnown(task);
     // After a sleep, another process may have continued the intent long ago.
     if (task.ready === undefined || !isRecent(task.ready)) {
       const facts = await this.#server.ask(call);
@@ -210,19 +233,19 @@ export class Intents {
         if (found.status < 400) return found;
       }
     }
-    const opened = await this.#opened(record, wanted, facts, task.manner);
+    const opened = await this.#opened(record, wanted, facts);
     if (opened !== task.record) task.record = await this.#save(opened);
     return task.record.answer ?? undefined;
   }
 
   /** The record as it must be stored before its request is sent. */
-  async #opened(record: IntentRecord, wanted: SavedRequest, facts: ServerFacts, { retryFor }: Manner): Promise<IntentRecord> {
+  async #opened(record: IntentRecord, wanted: SavedRequest, facts: ServerFacts): Promise<IntentRecord> {
     const { intent, request, replaced } = record;
     if (record.state !== "correctable") {
       const next = respelled(request, wanted);
       return next === request ? record : { ...record, request: next };
     }
-    const opened = { ...record, state: "open" as const, retry_until_ms: retryFor?.untilMs() ?? null, given_up: false, ...(await this.#identity()) };
+    const opened = { ...record, state: "open" as const, given_up: false, ...(await this.#identity()) };
     if (isUnsent(record)) return { ...opened, request: withReference(intent, wanted, facts), created_at_ms: Math.floor(facts.now) };
     if (isSame(intent, request, wanted)) return { ...opened, request: respelled(request, wanted) };
     return { ...opened, request: withReference(intent, wanted, facts), replaced: [...replaced, request] };
@@ -266,6 +289,7 @@ export class Intents {
       return this.#finishStored(task, await this.#save(restored), error);
     }
     if (error.code === "version-stale") {
+      if (!isSame(record.intent, current.request, record.request)) throw error; // another call has corrected it meanwhile
       // The server has no such key, and a version never returns. So no earlier attempt can still take effect.
       return this.#finishStored(task, await this.#save({ ...record, state: "correctable", given_up: true }), error);
     }
@@ -337,10 +361,6 @@ async function named<T>(intent: string, work: () => Promise<T>): Promise<T> {
   } catch (error) {
     throw error instanceof ReservationError ? error.withIntent(intent) : error;
   }
-}
-
-function isUnsent({ state, created_at_ms }: IntentRecord): boolean {
-  return state === "correctable" && created_at_ms === 0;
 }
 
 function checkIsSame({ intent, request }: IntentRecord, wanted: SavedRequest): void {

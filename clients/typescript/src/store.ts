@@ -158,3 +158,7 @@ function isAnswer(value: unknown): boolean {
   const body = value["body"];
   return Number(value["status"]) < 400 ? isReservation(body) : isProblem(body) && body.retry === "never";
 }
+
+export function isUnsent({ state, created_at_ms }: IntentRecord): boolean {
+  return state === "correctable" && created_at_ms === 0;
+}

@@ -7,7 +7,6 @@ import uuid
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
-from functools import partial
 from typing import Any, cast
 from urllib.parse import quote
 
@@ -22,9 +21,11 @@ from ._response import Inconclusive
 from ._retry_for import RetryFor
 from ._settings import Settings
 from ._store import AnyStore
-from ._unfinished import next_time_us, oldest_first
+from ._unfinished import is_given_up, next_time_us, oldest_first, renewed
 
 _REMEMBER_SERVER = 600.0
+# The server may know a key that it has not accepted. Its 202 must not give that change a new deadline.
+_LATE = "respond-async, retry-for=1"
 _REPEAT_IT = "which may have taken effect; repeat that request, because a new intent could book twice"
 _REPLACE_IT = (
     "If it booked this same order with another item or name, cancel that reservation by its id, "
@@ -60,9 +61,6 @@ class Manner:
     #: A 202 ends the call with `Accepted`.
     hand_over: bool = False
     retry_for: RetryFor | None = None
-
-    def until_ms(self) -> int | None:
-        return None if self.retry_for is None else self.retry_for.until_ms()
 
 
 class Intents:
@@ -103,14 +101,14 @@ class Intents:
                 token=self._settings.token,
                 witness=self._witness,
                 begun_at_us=next_time_us(),
-                retry_until_ms=manner.until_ms(),
+                retry_until_ms=None if manner.retry_for is None else manner.retry_for.until_ms(),
             )
             # Fails before anything is stored if the request is not valid JSON. Also turns tuples into lists, as stores do.
             wanted = cast(Record, decode(encode(wanted)))
             given = wanted["request"]
             server = self._remembered_server()
             if server is not None:
-                wanted = self._opened(wanted, given, server, manner)
+                wanted = self._opened(wanted, given, server)
             # The key must be durable before the first attempt, so that a retry after a crash uses the same one.
             record = check(intent, await self._io.call(self._store.begin, intent, wanted))
             # The server reads an id in capitals as the same id.
@@ -118,6 +116,8 @@ class Intents:
                 raise IntentMismatch(f"this intent was started with another operation, {_REPEAT_IT}")
             if record["state"] != "correctable" and not is_same(intent, record["request"], given):
                 raise IntentMismatch(f"this intent was started with another request, {_REPEAT_IT}. {_REPLACE_IT}")
+            if (latest := renewed(record, given, wanted["retry_until_ms"])) != record:
+                record = await self._save(latest)
             return await self._settle(call, record, given, server if record["key"] == wanted["key"] else None, manner)
 
     async def look_up(self, intent: str) -> Answer | None:
@@ -153,6 +153,8 @@ class Intents:
         return oldest_first(records)
 
     async def resume(self, wanted: Callable[[str], bool | Awaitable[bool]]) -> AsyncIterator[tuple[str, Answer | ReservationError]]:
+        # The open change of each version of a reservation. A later change of that version would leave it only a 412.
+        open_changes: dict[tuple[str, str | None], str] = {}
         for intent in await self.unfinished():
             answer = wanted(intent)
             is_wanted = await answer if inspect.isawaitable(answer) else answer
@@ -162,13 +164,23 @@ class Intents:
                     record = await self._find(intent)
                     if record is None or not is_wanted:
                         continue
-                    until = record.get("retry_until_ms")
-                    manner = Manner(retry_for=None if until is None else RetryFor(until / 1000 - time.time()))
-                    call = self.call(manner.retry_for)
-                    outcome: Answer | ReservationError = await self._settle(call, record, record["request"], None, manner)
+                    outcome: Answer | ReservationError = await self._resume_in_turn(record, open_changes)
             except ReservationError as error:
                 outcome = error
             yield intent, outcome
+
+    async def _resume_in_turn(self, record: Record, open_changes: dict[tuple[str, str | None], str]) -> Answer:
+        version = record["path"].lower(), record["request"]["if_match"]
+        if version in open_changes:
+            raise OutcomeUnknown(f"this change waits for the outcome of intent {open_changes[version]!r}; resume again later")
+        until = record.get("retry_until_ms")
+        manner = Manner(retry_for=None if until is None else RetryFor(until / 1000 - time.time()))
+        try:
+            return await self._settle(self.call(manner.retry_for), record, record["request"], None, manner)
+        except OutcomeUnknown:
+            if record["method"] == "PATCH" and not is_given_up(await self._find(record["intent"]) or record):
+                open_changes[version] = record["intent"]
+            raise
 
     async def _settle(self, call: Call, record: Record, given: SavedRequest, ready: Server | None, manner: Manner) -> Answer:
         """With ``ready``, the record was begun just now with the server's time, so its request can be sent at once."""
@@ -179,9 +191,14 @@ class Intents:
         is_refused = ready is not None or record["state"] == "correctable"
         prefer = {"Prefer": "respond-async"} if manner.respond_async or manner.hand_over else {}
         also = (202,) if manner.hand_over else ()
+        is_late = manner.retry_for is not None and manner.retry_for.seconds_left() < 1
+        if is_late:
+            call, prefer = self.call(), {"Prefer": _LATE}
 
         async def attempt() -> Answer:
             nonlocal record, is_refused, ready, prefer
+            if is_late:
+                await self._give_up_unless_known(call, record)
             server, ready = ready, None
             # After a sleep, another process may have continued the intent long ago.
             if server is None or not server.is_recent():
@@ -192,7 +209,7 @@ class Intents:
                         return await self._conclude(call, record, given, found)
                     if found is None:
                         record = record | {"state": "correctable", "created_at_ms": 0}
-                opened = self._opened(record, given, server, manner)
+                opened = self._opened(record, given, server)
                 record = record if opened == record else await self._save(opened)
                 if _is_final(record):
                     return self._finish(call, record, given)
@@ -219,9 +236,6 @@ class Intents:
 
         with self._located(lambda: record):
             try:
-                if manner.retry_for is not None and manner.retry_for.seconds_left() < 1:
-                    call = self.call()
-                    await call.repeat(partial(self._give_up_unless_accepted, call, record))
                 return await call.repeat(attempt)
             except (OutcomeUnknown, NeedsCorrection, KeyReused):
                 # Another call may have stored the final response meanwhile.
@@ -230,15 +244,18 @@ class Intents:
                     return self._finish(call, stored, given)
                 raise
 
-    async def _give_up_unless_accepted(self, call: Call, record: Record) -> None:
-        """After ``retry_for``, only a server that has the key may get the request: it knows the deadline, and has the outcome."""
+    async def _give_up_unless_known(self, call: Call, record: Record) -> None:
+        """After ``retry_for``, only a server that has the key may get the request. It can drop the key between two attempts."""
         if await ask_for_key(call, record) is None:
-            await self._save(record | {"state": "correctable", "given_up": True, "lost": record.get("lost") or record["state"] == "open"})
+            stored = await self._find(record["intent"]) or record
+            if stored.get("retry_until_ms") == record.get("retry_until_ms"):  # otherwise the caller has asked again meanwhile
+                lost = record.get("lost") or record["state"] == "open"
+                await self._save(record | {"state": "correctable", "given_up": True, "lost": lost})
             raise OutcomeUnknown(
                 "retry_for has run out, and the server does not know this change; read the reservation", attempts=call.attempts
             )
 
-    def _opened(self, record: Record, given: SavedRequest, server: Server, manner: Manner) -> Record:
+    def _opened(self, record: Record, given: SavedRequest, server: Server) -> Record:
         """The record as it must be stored before an attempt. ``created_at_ms`` is 0 if the key counts as new."""
         if record["state"] == "open":
             return {**record, "request": respelled(record["request"], given)}
@@ -256,7 +273,6 @@ class Intents:
             "replaced": replaced,
             "token": self._settings.token,
             "witness": self._witness,
-            "retry_until_ms": manner.until_ms(),
             "given_up": False,
         }
 
@@ -277,7 +293,9 @@ class Intents:
             await self._save(record | {"state": "correctable", "request": request, "replaced": replaced})
         elif error.code == "version-stale":
             # The server has no such key, and a version never returns. So no earlier attempt can still take effect.
-            await self._save(record | {"state": "correctable", "given_up": True})
+            stored = await self._find(record["intent"]) or record
+            if is_same(record["intent"], stored["request"], record["request"]):  # otherwise another call has corrected it meanwhile
+                await self._save(record | {"state": "correctable", "given_up": True})
         elif is_refused:
             await self._save(record | {"state": "correctable"})
         raise error
