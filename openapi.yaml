@@ -524,7 +524,7 @@ paths:
                   "$ref": "#/components/examples/createReservation-202"
               schema:
                 "$ref": "#/components/schemas/Reservation"
-          description: "Still in progress. `Prefer` asked for this early response; it shows the pending reservation."
+          description: "Still in progress. `Prefer` asked for this early response; it shows the pending reservation. Read `Location` until `status` is no longer `pending`. A resend restarts a request that was given up, with a new deadline."
           headers:
             ETag:
               description: "Strong entity tag of this representation. Send it in `If-None-Match`; that of a reservation also in `If-Match`."
@@ -539,7 +539,7 @@ paths:
               schema:
                 type: "string"
             Retry-After:
-              description: "Number of seconds to wait before sending the same request again."
+              description: "Number of seconds to wait before asking for the result."
               schema:
                 type: "integer"
           links:
@@ -1020,7 +1020,7 @@ paths:
         - "Reservations"
   /reservations/ensure:
     post:
-      description: "Books at most once for each `client_reference` of your account, such as an order number, with no limit in time. It\nneeds no `Idempotency-Key`, so you store nothing but your orders. Send the same request until you get a final\nresponse, and again whenever you are not sure. If the order has a reservation, nothing is booked, and you get the\nreservation as it is now: **check its `status`**, because it may have been cancelled.\n\nPut the guest's phone number and email address in `contact`, and data of your own, such as a price, in `metadata`."
+      description: "Books at most once for each `client_reference` of your account, such as an order number, with no limit in time. It\nneeds no `Idempotency-Key`, so you store nothing but your orders. Send the same request until you get a final\nresponse, and again whenever you are not sure. If the order has a reservation, nothing is booked, and you get the\nreservation as it is now: **check its `status`**, because it may have been cancelled.\n\nAfter a 202, read `Location` instead. A resend restarts an order that was given up, with a new deadline.\n\nPut the guest's phone number and email address in `contact`, and data of your own, such as a price, in `metadata`."
       operationId: "ensureReservation"
       parameters:
         -
@@ -1115,7 +1115,7 @@ paths:
                   "$ref": "#/components/examples/ensureReservation-202"
               schema:
                 "$ref": "#/components/schemas/Reservation"
-          description: "Still in progress. `Prefer` asked for this early response; it shows the pending reservation. Send the order again."
+          description: "Still in progress. `Prefer` asked for this early response; it shows the pending reservation. Read `Location` until `status` is no longer `pending`. A resend restarts an order that was given up, with a new deadline."
           headers:
             ETag:
               description: "Strong entity tag of this representation. Send it in `If-None-Match`; that of a reservation also in `If-Match`."
@@ -1130,7 +1130,7 @@ paths:
               schema:
                 type: "string"
             Retry-After:
-              description: "Number of seconds to wait before sending the same request again."
+              description: "Number of seconds to wait before asking for the result."
               schema:
                 type: "integer"
           links:
@@ -1855,7 +1855,7 @@ paths:
               schema:
                 type: "string"
             Retry-After:
-              description: "Number of seconds to wait before sending the same request again."
+              description: "Number of seconds to wait before asking for the result."
               schema:
                 type: "integer"
           links:
