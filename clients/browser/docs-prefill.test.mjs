@@ -64,8 +64,7 @@ test("a form that cancels is never prefilled, not even after a lost response and
     assert.equal((await loseResponse(page, DELETE)).headers()["if-match"], undefined);
     await page.click(`${CANCEL} .reset`);
     await eventually(async () => await field(page, CANCEL, "body").inputValue() !== a.body);
-    await reload(page, CANCEL, DELETE);
-    await assertNothingToCancel(page);
+    assert.equal(await page.evaluate(() => globalThis.sessionStorage.getItem("unfinished writes /")), "[]");
 
     // The page of 0.19.0 has left these in the tab.
     const writes = [{ name: "post /reservations/cancel", sent: { "request body": a.body } }, { name: "delete /reservations/{id}", sent: { id: a.id, "If-Match": a.etag } }];
