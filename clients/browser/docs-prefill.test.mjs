@@ -202,6 +202,12 @@ test("a gateway's text or redirect does not read as a success", async (t) => {
     }
 });
 
+test("a gateway's 202 does not read as a hand-over", async (t) => {
+    const page = await open(t);
+    await respondWith(page, ENSURE, { status: 202, json: { queued: true } });
+    assert.match(await page.textContent(`${ENSURE} .result-line`), /from a gateway.*may have taken effect/);
+});
+
 test("each error of a gateway keeps its warning, until the service responds", async (t) => {
     const page = await openForms(t, browser, service.url, [CREATE]);
     const lineFor = async (status) => {

@@ -160,6 +160,7 @@ const folds = () => ({
 // Neither a gateway's error nor its login page tells whether the service has acted, on this attempt or an earlier one.
 function isAnswered(response) {
   const status = response?.get('status');
+  if (status === 202) return Boolean(parseJson(response.get('text'))?.id);
   if (status < 400) return [204, 304].includes(status) || /json/i.test(response.getIn(['headers', 'content-type']));
   return Boolean(response && problemCode(response.get('text')));
 }
