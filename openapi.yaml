@@ -3682,6 +3682,12 @@ components:
           description: "Number of items."
           format: "int32"
           type: "integer"
+        reason:
+          description: "Why a `rejected` or `released` reservation is not booked; absent if that is not known. The booking system refused it with `sold_out`, `not_available`, `too_many` or `other`. `cancelled`: it was cancelled before it was booked. `deadline`: it was accepted with a 202, and given up at its deadline. Later releases may add values."
+          type: "string"
+        reason_text:
+          description: "The words with which the booking system refused, for people. At most 200 characters, in its language."
+          type: "string"
         reserved_by:
           description: "Name of the person or company that reserves."
           type: "string"
@@ -3732,7 +3738,7 @@ components:
       title: "ReservationList"
       type: "object"
     ReservationStatus:
-      description: "State of a reservation."
+      description: "State of a reservation.\n\n- `pending`: not booked yet, or the outcome is not known yet. Read it again later, and do not book it in another way.\n- `confirmed`: booked. You can change or cancel it.\n- `rejected`: not booked, because it was refused, or cancelled in time. Read `reason`. Sending the same request again does not help.\n- `released`: no booking is known, and the service sends nothing more. If you still want it, send the same request again, with the same key or order number. Otherwise cancel it, because a late booking may still be found.\n- `cancelled`: no longer booked. It was booked and then cancelled. To book again, use a new key and a new order number."
       enum:
         - "pending"
         - "confirmed"

@@ -63,7 +63,7 @@ function item(entry, listed, changed) {
     const href = key ? `#${key}` : `${ROOT}/console/reservations#${entry.reservation_id}`;
     const changes = entry.key && entry.key !== entry.reservation_id ? entry.reservation_id : null;
     const why = explain(entry.cause, entry.text);
-    const unlinked = entry.count ? fill("requestsWaiting", { n: entry.count }) : entry.webhook && `${t("webhook")} ${entry.webhook}:`;
+    const unlinked = entry.count ? element("button", fill("requestsWaiting", { n: entry.count }), { type: "button", className: "link to-waiting" }) : entry.webhook && `${t("webhook")} ${entry.webhook}:`;
     const text = element("div");
     text.append(
         unlinked || element("a", nameOf(entry), { href }),

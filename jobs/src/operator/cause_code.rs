@@ -30,6 +30,7 @@ pub enum CauseCode {
     ReservationChanged,
     CancelledAlready,
     NeverConfirmed,
+    MayBeBooked,
     BookingStands,
     CancellationRefused,
     RefusedBecause,

@@ -13,6 +13,7 @@ mod generated_changes;
 mod look_first;
 mod old_events;
 mod reads;
+mod reasons;
 mod refresh;
 mod refused_changes;
 mod scans;
