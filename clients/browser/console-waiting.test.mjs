@@ -30,6 +30,15 @@ async function startDesk(t, settings = {}, { hasLookups } = { hasLookups: true }
     return { ...desk, system, handOver };
 }
 
+/**
+ * Stands in for the time that a test cannot wait.
+ * @type {(service: { databaseFile: string }, values: string) => void}
+ */
+function updateKeys(service, values) {
+    using database = new DatabaseSync(service.databaseFile, { timeout: 60_000 });
+    database.exec(`UPDATE idempotency_key SET ${values}`);
+}
+
 /** @type {(page: import("playwright-core").Page, warning: string) => Promise<void>} */
 async function cancel(page, warning) {
     await page.getByRole("button", { name: "Cancel…" }).click();
@@ -96,9 +105,11 @@ test("a waiting change does not hide Cancel", async (t) => {
 });
 
 test("an order that was given up says when and why, and open pages notice its booking", async (t) => {
-    const { system, handOver, open, get } = await startDesk(t, { RETRY_ACCEPTED_FOR: "0s" });
+    const { system, service, handOver, open, get } = await startDesk(t);
     await system.setOutage(401);
     const id = await handOver("order-1");
+    await eventually(async () => (await get(`/operator/keys/${id}`)).key.accepted.last_failure);
+    updateKeys(service, "created_at_ms = created_at_ms - 86400000, accepted_at_ms = accepted_at_ms - 86400000");
     await eventually(async () => (await get(`/reservations/${id}`)).reason === "deadline");
     const [page, search] = [await open({}, `/reservations#${id}`), await open({}, "/reservations")];
     await page.locator("#notice", { hasText: /given up, because it was not booked by its deadline, .*\d{4}.*Last failure: status 401/ }).waitFor();
@@ -123,9 +134,8 @@ test("waiting requests have one state, their entry links to them, and a timeline
     const ids = [];
     for (let n = 0; n < 6; n += 1) ids.push(await handOver(`order-${n}`));
     await eventually(async () => (await get("/operator/keys")).every((key) => key.accepted?.last_failure));
-    using database = new DatabaseSync(service.databaseFile, { timeout: 60_000 });
     // They are due, and have failed for long enough to need a person.
-    database.exec("UPDATE idempotency_key SET unsent_failed_at_ms = unsent_failed_at_ms - 600000, lease_until_ms = created_at_ms");
+    updateKeys(service, "unsent_failed_at_ms = unsent_failed_at_ms - 600000, lease_until_ms = created_at_ms");
 
     const page = await open();
     await page.getByRole("button", { name: "Accepted requests that wait for the booking system: 6." }).click();

@@ -843,6 +843,13 @@ SELECT (SELECT count(*) FROM idempotency_key
   AND waiting_key.reference = idempotency_key.reference) IS NULL)) AS oldest_unknown_ms, (SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(expires_at_ms) FROM idempotency_key
   WHERE expires_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) AS oldest_expired_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
+-- entity::lifecycle::read::COUNT_QUEUED
+SELECT count(*) FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND (lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND unsent_failed_at_ms IS NULL) IS NOT TRUE;
+
 -- entity::lifecycle::read::FIND
 SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE digest = $1;

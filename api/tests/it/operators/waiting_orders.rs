@@ -106,8 +106,8 @@ async fn the_desk_withdraws_a_keyed_request_and_leaves_its_order_open(case: &Cas
 
 async fn a_call_that_hangs_lets_the_desk_cancel_only_an_order(case: &Case) {
     let upstream = case.upstream().await;
-    let setup = case.api(&upstream).set("BOOKING_TIMEOUT", "100s").set("LEASE", "5m");
-    let service = setup.start().await;
+    let setup = case.api(&upstream).set("BOOKING_TIMEOUT", "60s").set("LEASE", "5m");
+    let service = setup.set("ANSWER_WITHIN", "60s").start().await;
     let desk = OperatorClient::at(&service).await;
     let (ordered, keyed, key) = (order(case, "17"), case.body(), case.key());
     let mut ids = Vec::new();
@@ -136,12 +136,12 @@ async fn a_call_that_hangs_lets_the_desk_cancel_only_an_order(case: &Case) {
 }
 
 async fn the_desk_closes_an_order_that_was_given_up(case: &Case) {
-    let upstream = case.upstream().await;
-    let setup = case.api(&upstream).set("SCHEDULER", "off").set("RETRY_ACCEPTED_FOR", "0s");
-    let service = setup.start().await;
+    let (upstream, service) = case.start_without_scheduler().await;
     let (desk, body) = (OperatorClient::at(&service).await, order(case, "17"));
     upstream.on_post(&body, [vec![Status(401)], vec![Answer]]);
     let id = hand_over(case, &service, &body).await;
+    case.database.execute("UPDATE idempotency_key SET created_at_ms = 1, accepted_at_ms = 1").await;
+    case.jobs(&upstream).arguments(["--once", "--job", "release"]).run().await;
     assert_eq!(desk.search("17").await[0]["reason"], "deadline");
     let check = async || desk.call("erased", "", Some(json!({"ids": [id]}))).await.json();
     assert_eq!(check().await["unbooked"][&id], "released");
