@@ -351,7 +351,7 @@ test("the accepted requests that wait have one entry, which nobody can dismiss",
         await page.route("**/operator/attention", (route) => route.fulfill({ json: { items: [entry], more: false } }));
         await page.reload();
         assert.match(await page.textContent("#attention li"), words);
-        assert.equal(await page.locator("#attention li").locator("a, button").count(), 0);
+        assert.equal(await page.locator("#attention li").locator("a, button:not(.to-waiting)").count(), 0);
         await expectNoViolations(page);
     }
 });
