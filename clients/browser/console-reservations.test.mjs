@@ -616,7 +616,7 @@ test("a booking and a change that wait for approval say so, and can be cancelled
         await page.getByRole("button", { name: "English" }).click();
         await page.goto(`${office.url}/console/reservations#${id}`);
         await cancel();
-        await page.locator("#status", { hasText: "refused" }).waitFor();
+        await page.locator("#status", { hasText: "cancelled in time" }).waitFor();
 
         const moved = await ask("Ueda");
         await page.goto(`${office.url}/console/reservations#${moved.id}`);
