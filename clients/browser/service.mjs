@@ -30,6 +30,7 @@ export async function startService(settings = {}, { isOpen = false } = {}) {
     DATABASE_URL: `sqlite://${folder}/reservations.db?mode=rwc`,
     LISTEN: `127.0.0.1:${port}`,
     SANDBOX_LISTEN: `127.0.0.1:${sandboxPort}`,
+    REFRESH_SCHEDULE: "off",
     ...(!isOpen && { API_TOKENS: `acme:${TOKEN}` }),
     ...settings,
   };

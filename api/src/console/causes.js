@@ -193,6 +193,11 @@ export const CAUSES = {
   row_several_references: ["it has several references in one place", "1 つの項目に参照番号が複数あります"],
   row_broken_reference: ["its reference is truncated or malformed", "参照番号が途中で切れています"],
 
+  // The refresh job has found this.
+  fields_differ: ["the booking differs in: {value}", "異なる項目: {value}"],
+  refresh_found_nothing: ["staff may have deleted the booking, or our token does not see it", "予約が削除されたか、このサービスのトークンでは参照できない可能性があります"],
+  cancelled_but_active: ["staff may have restored the booking", "予約システムの担当者が予約を復元した可能性があります"],
+
   // A request had no effect.
   no_connection: ["there was no connection to the booking system", "予約システムに接続できませんでした"],
   not_sent: ["the request waited too long for the booking system, and was not sent", "予約システムへの順番が回ってこなかったため、リクエストは送信されていません"],
@@ -221,6 +226,7 @@ export function explain(cause, sentence) {
   // A list that is made in this very second would still be too early.
   if (cause.code === "needs_later_list") value = time(Math.ceil(Date.parse(value) / 1000) * 1000);
   if (cause.code === "key_not_unknown") value = t(value);
+  if (cause.code === "fields_differ") value = value.split(", ").map((name) => t(`differs_${name}`)).join(", ");
   if (cause.subcode) return Object.hasOwn(CAUSES, cause.subcode) ? fill(cause.subcode, { value }, CAUSES) : sentence;
   // A name that fits several unknown outcomes keeps these released codes, and adds the references.
   const isClash = value && ["several_accounts", "several_reservations"].includes(cause.code);

@@ -68,6 +68,11 @@ pub enum CauseCode {
     ChangeShown,
     ChangeNotShown,
 
+    // The refresh job has found this.
+    FieldsDiffer,
+    RefreshFoundNothing,
+    CancelledButActive,
+
     // A list does not tell.
     ListShowsNoChange,
     BookingCancelled,

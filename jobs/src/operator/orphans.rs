@@ -18,7 +18,7 @@ use crate::booking::{Context, Refusal, lookups};
 use crate::engine::cancel::CancelKey;
 use crate::engine::representation;
 
-const CANCELLED_WITHIN_MS: i64 = 30 * 86_400_000;
+pub(crate) const CANCELLED_WITHIN_MS: i64 = 30 * 86_400_000;
 
 /// Why a reservation should have no booking.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -14,6 +14,8 @@ mod look_first;
 mod old_events;
 mod reads;
 mod refresh;
+mod refresh_costs;
+mod refresh_job;
 mod refused_changes;
 mod scans;
 mod set_fields;
