@@ -5,14 +5,14 @@ use super::refresh::{RefreshOutcome, RefreshReport};
 
 #[derive(Debug, Default)]
 pub(crate) struct RefreshCounts {
-    same: u64,
+    pub(crate) same: u64,
     cancelled: u64,
     /// Without `--follow-changes`, the summary does not name it.
     changed: Option<u64>,
     pub(crate) differ: u64,
     not_found: u64,
     busy: u64,
-    unanswered: u64,
+    pub(crate) unanswered: u64,
     /// The summary counts these as unanswered, although the booking system was not asked.
     pub(crate) without_item: u64,
     pub(crate) outage: OutageDetector,

@@ -197,8 +197,14 @@ impl Run {
                 refresh_finding::store(db, &seen.id, seen.version, finding).await?;
                 self.counts.differ += 1;
             }
-            OrphanLookup::NoOrphan => refresh_finding::clear(db, &seen.id).await?,
-            OrphanLookup::Failed(why) => return Ok(Some(why)),
+            OrphanLookup::NoOrphan => {
+                refresh_finding::clear(db, &seen.id).await?;
+                self.counts.same += 1;
+            }
+            OrphanLookup::Failed(why) => {
+                self.counts.unanswered += 1;
+                return Ok(Some(why));
+            }
             OrphanLookup::Skipped | OrphanLookup::RemovedItem(_) => {}
         }
         Ok(None)

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use crate::booking_systems::adapters::{SYSTEMS, Supplier};
 use crate::support::prelude::*;
 use crate::support::receiver::{Receiver, ReceiverAction};
-use crate::support::rooms::{MAPPING, Rooms};
+use crate::support::rooms::{MAPPING, Rooms, ScriptedAction};
 use crate::support::service::{Exit, Setup};
 
 tests!(both [
@@ -127,7 +127,7 @@ async fn it_follows_a_cancellation_and_lists_a_reactivation(case: &Case) {
 async fn a_finding_stays_until_it_is_dismissed_or_a_lookup_agrees(case: &Case) {
     let desk = Desk::open(case).await;
     let [edited, deleted] = desk.book().await;
-    desk.staff_set(&edited, json!({"quantity": 3, "item_code": "SUITE", "note": "Hanako's"}));
+    desk.staff_set(&edited, json!({"quantity": 3, "item_code": "SUITE", "note": "Hanako_s"}));
     desk.upstream.edit(&deleted, |booking| booking.cancelled = true);
     assert!(desk.run().await.contains("0 same, 0 cancelled, 1 differ, 1 not found"));
     let differs = format!("booking_differs {edited} quantity, item_code");
@@ -135,7 +135,7 @@ async fn a_finding_stays_until_it_is_dismissed_or_a_lookup_agrees(case: &Case) {
     assert_eq!(findings(&desk.service).await, [&*differs, &*not_found]);
     assert!(desk.ctl("attention list").await.stdout.contains("differs in: quantity, item_code"));
     assert!(desk.service.get("/metrics").await.text().contains("_refresh_findings 2\n"));
-    assert_eq!(case.database.rows_with("Hanako's").await, 0, "an erasure would miss it");
+    assert_eq!(case.database.rows_with("Hanako_s").await, 0, "an erasure would miss it");
 
     let dismiss = async |options: &str| {
         desk.ctl(&format!("attention dismiss {edited} --reason told{options}")).await
@@ -290,6 +290,9 @@ async fn a_search_that_may_lag_gives_no_finding(case: &Case) {
     let program = |name| rooms.program(case, name).set("BOOKING_TIMEOUT", "20s");
     let service = program("api").set("SCHEDULER", "off").start().await;
     let body = json!({"item_code": "ROOM", "quantity": 1, "reserved_by": "hanako"});
+    for method in ["POST", "PATCH", "POST"] {
+        rooms.on(method, ScriptedAction::Set(json!({"state": "booked"})));
+    }
     let changed = service.post(&case.key(), &body).await;
     let before_the_change = rooms.state().rows.clone();
     let change = json!({"quantity": 2});
@@ -354,6 +357,7 @@ async fn every_refresh_compares_the_item_but_no_name(case: &Case) {
     );
     std::fs::write(mapped.folder().join("rooms.toml"), mapping).unwrap();
     let rooms = Rooms::start().await;
+    rooms.on("POST", ScriptedAction::Set(json!({"state": "booked"})));
     let service = rooms.program(&mapped, "api").set("BOOKING_TIMEOUT", "20s").start().await;
     let body = json!({"item_code": "ROOM", "quantity": 1, "reserved_by": "hanako"});
     let id = service.post(&case.key(), &body).await.id();
