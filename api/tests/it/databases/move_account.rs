@@ -181,7 +181,7 @@ async fn an_account_moves_whole_into_a_cell_that_is_in_use(case: &Case) {
         rows(case, "public", "staying").await,
         rows(case, "new", "resident").await,
     ];
-    assert_eq!(before[0].len(), 11);
+    assert_eq!(before[0].len(), 12);
     // A commit that a crash can undo would leave the account in both cells, or in neither.
     let demand_durable_commits = format!(
         "ALTER DATABASE {} SET synchronous_commit = off; CREATE FUNCTION durable() RETURNS trigger \
