@@ -359,7 +359,6 @@ test("the findings of the refresh job are listed in both languages, and a person
     await page.locator("#attention li", { hasText: /<b>gone<\/b>.*was not found/ }).waitFor();
     await page.locator("#attention li", { hasText: /moved.*differs in: quantity, item/ }).getByRole("button").click();
     await page.fill("#confirm [name=reason]", "told the shop");
-    await page.keyboard.press("Enter");
     await page.locator("#confirm", { hasText: "the shop is not told" }).waitFor();
     await expectNoViolations(page);
     await page.click("#yes");

@@ -69,7 +69,8 @@ statement!(CANDIDATES as Sql, {
         "SELECT id FROM reservation WHERE id{{by_bytes}} >= $1 AND id{{by_bytes}} < $2 \
          AND {is_wanted}"
     );
-    Sql::new("scan reservations to refresh", &template)
+    // A plan from the time of an empty audit log would read all of it for each cancelled row.
+    Sql::new("scan reservations to refresh", &template).in_index_order()
 });
 
 /// The run that this process has claimed.
