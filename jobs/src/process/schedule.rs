@@ -88,11 +88,11 @@ fn overdue_threshold(schedule: &str, time_to_end: Duration) -> Option<Duration> 
 mod tests {
     use super::*;
 
-    #[test]
-    fn processes_that_ask_at_different_moments_name_the_same_tick() {
+    #[tokio::test]
+    async fn processes_that_ask_at_different_moments_name_the_same_tick() {
         let leap_days = "0 0 0 29 2 *";
         let first = next_tick_ms(leap_days);
-        std::thread::sleep(Duration::from_millis(5));
+        tokio::time::sleep(Duration::from_millis(5)).await;
         assert!(first.is_some() && first == next_tick_ms(leap_days));
     }
 }

@@ -299,6 +299,8 @@ async fn a_search_that_may_lag_gives_no_finding(case: &Case) {
     assert_eq!(service.patch(&changed.id(), &case.key(), "*", &change).await.status, 200);
     let new = service.post(&case.key(), &body).await.id();
     rooms.state().search = Some(before_the_change);
+    // This system sends `Age`, so no lookup counts within a second of a write.
+    sleep_ms(1100).await;
     once(program("jobs")).run().await.expect_success();
     assert_eq!(findings(&service).await, [""; 0]);
 
@@ -361,6 +363,8 @@ async fn every_refresh_compares_the_item_but_no_name(case: &Case) {
     let service = rooms.program(&mapped, "api").set("BOOKING_TIMEOUT", "20s").start().await;
     let body = json!({"item_code": "ROOM", "quantity": 1, "reserved_by": "hanako"});
     let id = service.post(&case.key(), &body).await.id();
+    // This system sends `Age`, so no difference counts within a second of the booking.
+    mapped.age_reservations().await;
     for (room, expected) in [(7, json!([])), (8, json!(["item_code"]))] {
         rooms.set(0, json!({"positions": [{"item": room}, {"item": room}]}));
         assert_eq!(differences(&service, &id).await, expected);
