@@ -15,6 +15,8 @@ mod old_events;
 mod reads;
 mod reasons;
 mod refresh;
+mod refresh_costs;
+mod refresh_job;
 mod refused_changes;
 mod scans;
 mod set_fields;
