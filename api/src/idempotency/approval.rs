@@ -36,7 +36,7 @@ pub(crate) async fn cancel_or_withdraw(
     let keys = service.keys.clone();
     let owned = id.to_owned();
     let read = async move {
-        Ok((keys.find_waiting(&owned).await?, withdrawal::find(keys.db(), &owned).await?))
+        Ok((keys.find_awaiting_approval(&owned).await?, withdrawal::find(keys.db(), &owned).await?))
     };
     let key = match service.storage(read).await? {
         (Some(key), _) if problem.code() == Code::ReservationBusy => key,

@@ -10,7 +10,7 @@ use super::keyed::KeyedRequest;
 use crate::problem::{Code, Problem};
 use crate::state::Service;
 
-/// What a waiting key is known to wait for.
+/// Which approval a key is known to wait for.
 enum WaitReason {
     Approval,
     /// No call has shown the change as pending, so it may need no approval.
@@ -18,7 +18,7 @@ enum WaitReason {
 }
 
 impl WaitReason {
-    /// Finds out whether any call has shown the request as pending. A waiting creation counts as
+    /// Finds out whether any call has shown the request as pending. Such a creation counts as
     /// pending. For a change it reads the call log, which may lose entries, so the message for
     /// `Confirmation` must also be true of an approval.
     async fn of(keys: &Keys, key: &Record) -> Result<Self, StoreError> {
@@ -42,7 +42,7 @@ pub(super) async fn mention_approval(
             let digests = request.digests();
             let reason = service.storage(async move {
                 match keys.find_in_either_case(digests).await? {
-                    Some(key) if keys.is_waiting(&key).await? => {
+                    Some(key) if keys.awaits_approval(&key).await? => {
                         WaitReason::of(&keys, &key).await.map(Some)
                     }
                     Some(_) | None => Ok(None),
@@ -74,7 +74,7 @@ pub(crate) async fn mention_approval_in_busy(
     let keys = service.keys.clone();
     let id = id.to_owned();
     let reason = service.storage(async move {
-        let Some(key) = keys.find_waiting(&id).await? else { return Ok(None) };
+        let Some(key) = keys.find_awaiting_approval(&id).await? else { return Ok(None) };
         WaitReason::of(&keys, &key).await.map(Some)
     });
     match reason.await {

@@ -171,7 +171,8 @@ impl KeyBody {
         wait_ends_at_ms: Option<i64>,
     ) -> Self {
         // These two agree with the summary, which counts a key that needs a person as unknown.
-        let only_needs_approval = marks.is_waiting && !marks.is_parked && marks.obstacle.is_none();
+        let only_needs_approval =
+            marks.awaits_approval && !marks.is_parked && marks.obstacle.is_none();
         let waits_after_failure = marks.is_unsent && marks.first_failure_ms_ago.is_some();
         let next_at = match &key.state {
             State::InProgress { lease_until_ms, .. } => Some(*lease_until_ms),
@@ -283,7 +284,7 @@ impl KeyDetailBody {
         key: Option<KeyBody>,
         reservation: Option<Reservation>,
         history: History,
-        is_waiting: bool,
+        awaits_approval: bool,
         has_lookups: bool,
     ) -> Self {
         let nothing_done =
@@ -339,7 +340,7 @@ impl KeyDetailBody {
             changed_fields: changed.map(|fields| fields.into_iter().map(Into::into).collect()),
             reference: found.reference().to_owned(),
             without_lookups: (!has_lookups).then_some(true),
-            waits_for_approval: is_waiting.then_some(true),
+            waits_for_approval: awaits_approval.then_some(true),
             nothing_done_cause: nothing_done.as_ref().map(Into::into),
             nothing_done: nothing_done.map(|cause| cause.text),
             key,

@@ -73,10 +73,10 @@ pub(super) fn does_not_only_wait_sql(window_ms: &str) -> String {
 }
 
 /// Matches a key with its row in `waiting_key`.
-pub(super) const JOIN_WAITING_KEY: &str = "waiting_key.digest = idempotency_key.digest \
+pub(super) const JOIN_APPROVAL_ROW: &str = "waiting_key.digest = idempotency_key.digest \
      AND waiting_key.reference = idempotency_key.reference";
 
 /// Returns a subquery for a column of `waiting_key`. It is null unless the key waits for approval.
-pub(super) fn waiting_key_column(column: &str) -> String {
-    format!("(SELECT {column} FROM waiting_key WHERE {JOIN_WAITING_KEY})")
+pub(super) fn approval_column(column: &str) -> String {
+    format!("(SELECT {column} FROM waiting_key WHERE {JOIN_APPROVAL_ROW})")
 }

@@ -2,7 +2,7 @@
 
 use sea_orm::Value;
 
-use super::fragments::waiting_key_column;
+use super::fragments::approval_column;
 use crate::key::{Operation, Record};
 
 /// The delay for a call whose end nobody has seen, because its worker has crashed or its key is
@@ -48,6 +48,6 @@ pub(super) fn late_call_time_sql(sent_ms: &str, first: usize) -> String {
         "{sent_ms} + CASE WHEN ({} OR {}) AND {} IS NULL THEN ${first} ELSE 0 END",
         is_delayed(Operation::Create, first + 1),
         is_delayed(Operation::Change, first + 2),
-        waiting_key_column("since_ms")
+        approval_column("since_ms")
     )
 }

@@ -8,6 +8,7 @@
 
 mod accepted;
 mod adopt;
+mod approval;
 mod claim;
 mod closed_order;
 mod doubt;
@@ -33,13 +34,13 @@ mod reported_gone;
 mod resolve;
 mod shared_write;
 mod unsent;
-mod waiting;
 mod write_check;
 
 use std::sync::{Arc, PoisonError, RwLock};
 
 pub use accepted::{OwnLimit, QueuedRequests};
 pub use adopt::{FollowedChange, ReleasedKey};
+pub use approval::CallsAnswered;
 pub use claim::{ClaimMode, ClaimResult};
 pub use closed_order::{OrderCheck, OrderId};
 pub use erase::{ERASED_NAME, ErasureCounts, Person};
@@ -54,7 +55,6 @@ pub use outcomes::{Caller, NextRecheck};
 pub use queue::{QueueChoice, QueuedAccount};
 pub use read::{Backlog, KeyFilter, KeyOrder};
 pub use unsent::{UnsentFacts, UnsentMark};
-pub use waiting::CallsAnswered;
 
 use sea_orm::{DbErr, QueryResult};
 

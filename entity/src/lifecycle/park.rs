@@ -5,7 +5,7 @@
 //! A parked key is `outcome_unknown` with no scheduled recheck, so no version of the service sends
 //! or releases it.
 
-use super::fragments::{SAME_ATTEMPT, waiting_key_column};
+use super::fragments::{SAME_ATTEMPT, approval_column};
 use super::late_calls::late_call_time_sql;
 use super::{Keys, LateCallDelay};
 use crate::database::StoreError;
@@ -19,7 +19,7 @@ fn may_be_parked() -> String {
         "operation <> 'cancelReservation' AND (state = 'in_progress' OR state = 'outcome_unknown' \
          OR (state = 'released' AND next_look_at_ms IS NOT NULL)) \
          AND (operation <> 'createReservation' OR state = 'released' OR {} IS NULL)",
-        waiting_key_column("since_ms")
+        approval_column("since_ms")
     )
 }
 

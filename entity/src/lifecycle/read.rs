@@ -8,7 +8,7 @@ use sea_orm::{
     QueryOrder as _, QuerySelect as _, QueryTrait as _,
 };
 
-use super::fragments::{INDEXED_SENT, INDEXED_UNSENT, does_not_only_wait_sql, waiting_key_column};
+use super::fragments::{INDEXED_SENT, INDEXED_UNSENT, approval_column, does_not_only_wait_sql};
 use super::{Keys, Lease};
 use crate::database::batch::{BatchSql, ColumnType};
 use crate::database::group_commit::BatchRow;
@@ -65,7 +65,7 @@ fn is_unknown_sql() -> String {
     format!(
         "state = 'outcome_unknown' AND (obstacle IS NOT NULL OR parked_at_ms IS NOT NULL \
          OR {} IS NULL)",
-        waiting_key_column("since_ms")
+        approval_column("since_ms")
     )
 }
 
@@ -116,13 +116,13 @@ statement!(
 
 // UNION ALL lets each state use its own partial index.
 statement!(FOR_A_PERSON as Sql, {
-    let columns = format!("{}, {} AS waiting_since_ms", *COLUMNS, waiting_key_column("since_ms"));
+    let columns = format!("{}, {} AS approval_since_ms", *COLUMNS, approval_column("since_ms"));
     let select = |condition| format!("SELECT {columns} FROM idempotency_key WHERE {condition}");
     let parts: [&str; 4] = [
         &format!(
             "state = 'outcome_unknown' AND (next_look_at_ms IS NULL OR obstacle IS NOT NULL \
              OR coalesce({}, CASE WHEN {} THEN created_at_ms + $2 END) <= {{now}})",
-            waiting_key_column("list_at_ms"),
+            approval_column("list_at_ms"),
             does_not_only_wait_sql("$3")
         ),
         &format!("{INDEXED_SENT} AND obstacle IS NOT NULL"),
@@ -146,7 +146,7 @@ statement!(FIND_MANY as BatchSql<1>, {
 
 // UNION ALL lets each part use its own index.
 statement!(UNCOMPLETED as BatchSql<1>, {
-    let columns = format!("{}, {} AS waiting_since_ms", *COLUMNS, waiting_key_column("since_ms"));
+    let columns = format!("{}, {} AS approval_since_ms", *COLUMNS, approval_column("since_ms"));
     let select = format!(
         " SELECT {columns} FROM idempotency_key \
          WHERE reference{{by_bytes}} IN (SELECT wanted FROM batch) AND state <> 'completed' \
@@ -370,7 +370,7 @@ impl Keys {
             .filter(self.db.bytewise(Column::Reference).eq(&seen.reference))
             .filter(Column::Attempt.eq(seen.attempt))
             .apply_if(condition, |select, condition| select.filter(condition))
-            .expr_as(Expr::cust(waiting_key_column("since_ms")), "waiting_since_ms");
+            .expr_as(Expr::cust(approval_column("since_ms")), "approval_since_ms");
         let row = self.db.select("read marks", &self.with_now_column(same)).await?.pop();
         row.as_ref().map(KeyMarks::read).transpose()
     }

@@ -1,10 +1,10 @@
 //! Resolve: an operator settles an `outcome_unknown` key. Each resolution stores an audit entry in
 //! the same commit.
 
+use super::approval::FORGET;
 use super::finalize::{KeyToFinalize, ReservationEffect};
 use super::fragments::UNKNOWN_AND_IDLE;
 use super::outcomes::run_and_list_if_accepted;
-use super::waiting::FORGET;
 use super::{Keys, Transition};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};

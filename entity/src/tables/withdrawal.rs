@@ -1,7 +1,7 @@
 //! The table `withdrawal`: the requests to cancel a reservation whose booking or change waits for a
 //! decision.
 //!
-//! The worker of the waiting key carries a withdrawal out. The row outlives the key, because the
+//! The worker of the undecided key carries a withdrawal out. The row outlives the key, because the
 //! booking may be confirmed first, also by a release that has no withdrawals. Then the release job
 //! cancels it.
 

@@ -31,7 +31,7 @@ async fn a_crashed_call_gets_the_delay_unless_its_key_waits_for_approval(fresh: 
                 refused_wish_ms: None,
                 adjusted: None,
             };
-            keys.store_waiting(&leased.lease, row, None, CallsAnswered::All).await.unwrap();
+            keys.store_approval_row(&leased.lease, row, None, CallsAnswered::All).await.unwrap();
         }
         let crash = "UPDATE idempotency_key SET lease_until_ms = created_at_ms";
         fresh.raw.execute_unprepared(crash).await.unwrap();

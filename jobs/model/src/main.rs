@@ -14,12 +14,13 @@
 //! `deadline.rs` lets its deadline pass at any moment. These runs have one life of the key, and only
 //! one request if the order is cancelled too.
 //! `closing.rs` cancels an order at any moment. `holds.rs` models systems that hold first and
-//! confirm later, and `waiting.rs` a booking that waits for approval. `reports.rs` adds a system
+//! confirm later, and `approval.rs` a booking that waits for approval. `reports.rs` adds a system
 //! that books, responds unreadably and denies the booking, and `denies_all` one whose lookups find
 //! nothing.
 #![expect(clippy::print_stdout, reason = "the tests print figures and counter-examples")]
 
 mod actions;
+mod approval;
 mod booking;
 mod closing;
 mod deadline;
@@ -33,7 +34,6 @@ mod state;
 mod store;
 mod trace;
 mod unsent;
-mod waiting;
 mod worker;
 
 use entity::key::Event;

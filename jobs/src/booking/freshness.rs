@@ -179,9 +179,9 @@ impl LookupStamp {
         self.is_current(window_ms)
     }
 
-    /// Whether an ended booking may refuse its waiting key. A copy that is older than both our call
+    /// Whether an ended booking may refuse its undecided key. A copy that is older than both our call
     /// and the in-flight window may show a deleted booking, whose id the new one has got.
-    pub(crate) fn may_refuse_waiting_key(self, writes: &WriteHistory) -> bool {
+    pub(crate) fn may_end_approval(self, writes: &WriteHistory) -> bool {
         self.is_current(writes.window_ms) || self.is_from_after(writes.last_write_ms())
     }
 }
@@ -391,7 +391,7 @@ mod tests {
             ("write to an id", &|it| it.may_write_to_id(), UNCACHED),
             ("confirm a new id", &|it| it.may_confirm_new_id(), UNCACHED),
             ("an approval", &|it| it.may_confirm_approval(70_000), [0, 0, 0, 0, 0, NEVER]),
-            ("a declined one", &|it| it.may_refuse_waiting_key(&answered), [0, 0, 0, 0, 0, 91]),
+            ("a declined one", &|it| it.may_end_approval(&answered), [0, 0, 0, 0, 0, 91]),
             ("final check", &|it| it.may_settle_call(Some(0), 70_000), [0, 0, 72, 74, 79, 161]),
             ("the same, no call", &|it| it.may_settle_call(None, 70_000), UNCACHED),
             ("first call", &|it| it.may_allow_first_call(), UNCACHED),

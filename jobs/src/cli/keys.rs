@@ -226,7 +226,7 @@ pub(crate) async fn run(
             }
             if let KeyTrace::Key(key) = &found
                 && key.key_state() == KeyState::OutcomeUnknown
-                && !operator.keys.is_waiting(key).await?
+                && !operator.keys.awaits_approval(key).await?
             {
                 let warning = operator.warning_for(key, &Finding::NotBooked).await?;
                 if let Some(warning) = warning.filter(|it| it.code == CauseCode::ReportedCreated) {

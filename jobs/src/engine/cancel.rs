@@ -145,7 +145,7 @@ impl Settler {
         &self,
         reservation: &Reservation,
     ) -> Result<CancellationOutcome, StoreError> {
-        if let Some(change) = self.keys().find_waiting(&reservation.id).await? {
+        if let Some(change) = self.keys().find_awaiting_approval(&reservation.id).await? {
             return self.withdraw_and_cancel(&change, WithdrawnBy::Service).await;
         }
         self.cancel_confirmed(reservation).await

@@ -1,6 +1,6 @@
 //! Cancels a reservation whose booking or change waits for approval.
 //!
-//! Only the holder of the waiting key's lease may cancel its booking. So the withdrawal is
+//! Only the holder of the undecided key's lease may cancel its booking. So the withdrawal is
 //! committed first, and whoever holds the lease carries it out. If the booking is confirmed before,
 //! the withdrawal becomes an ordinary cancellation.
 
@@ -50,8 +50,9 @@ impl Settler {
         let request = withdrawal::request(keys.db(), key, within_ms).await?;
         let began = BootInstant::now();
         let mut pauses = 0;
-        while let Some(key) = keys.find_waiting(&request.reservation_id).await? {
-            let refused_ms = keys.find_waiting_row(&key).await?.and_then(|row| row.refused_wish_ms);
+        while let Some(key) = keys.find_awaiting_approval(&request.reservation_id).await? {
+            let refused_ms =
+                keys.find_approval_row(&key).await?.and_then(|row| row.refused_wish_ms);
             if refused_ms >= Some(request.wished_at_ms) {
                 if ends_request {
                     withdrawal::delete_unless_renewed(keys.db(), &request).await?;
@@ -84,7 +85,7 @@ impl Settler {
     /// next recheck.
     pub async fn withdraw_pending_approvals(&self, order: &OrderId) -> Result<(), StoreError> {
         let withdraw = async |key: Record| {
-            if self.keys().is_waiting(&key).await? {
+            if self.keys().awaits_approval(&key).await? {
                 self.withdraw_and_cancel(&key, WithdrawnBy::Service).await?;
             }
             Ok(())
@@ -100,20 +101,20 @@ impl Settler {
         order: &OrderId,
         id: &str,
     ) -> Result<bool, StoreError> {
-        let Some(key) = self.keys().find_waiting(id).await? else { return Ok(false) };
+        let Some(key) = self.keys().find_awaiting_approval(id).await? else { return Ok(false) };
         let refused_ms =
-            self.keys().find_waiting_row(&key).await?.and_then(|row| row.refused_wish_ms);
+            self.keys().find_approval_row(&key).await?.and_then(|row| row.refused_wish_ms);
         let closed = self.keys().closed_order(order).await?;
         Ok(closed.is_some_and(|it| refused_ms >= it.last_closed_at_ms.or(Some(it.closed_at_ms))))
     }
 
     /// Finishes a stored withdrawal for the release job. It does nothing while the key waits for
     /// approval, because the key's worker withdraws it then.
-    pub(crate) async fn finish_withdrawal_unless_waiting(
+    pub(crate) async fn finish_withdrawal_after_decision(
         &self,
         request: &withdrawal::Model,
     ) -> Result<(), StoreError> {
-        if self.keys().find_waiting(&request.reservation_id).await?.is_none() {
+        if self.keys().find_awaiting_approval(&request.reservation_id).await?.is_none() {
             self.finish_withdrawal(request).await?;
         }
         Ok(())

@@ -203,7 +203,7 @@ impl AttentionEntry {
                 "the booking waits for approval, and its cancellation does not get through; the \
                  service keeps trying",
             ),
-            (None, _) if marks.is_waiting => Cause::new(
+            (None, _) if marks.awaits_approval => Cause::new(
                 CauseCode::WaitsForApproval,
                 "the booking waits for approval, and its start is near or it has waited for a day",
             ),
@@ -216,9 +216,9 @@ impl AttentionEntry {
             (None, _) if is_reported_created(&key, marks) => reported_created(),
             (None, _) => unknown_for_long(),
         };
-        let is_waiting = cause.code == CauseCode::WaitsForApproval;
+        let awaits_approval = cause.code == CauseCode::WaitsForApproval;
         Self {
-            kind: if is_waiting { "waiting" } else { "outcome_unknown" }.into(),
+            kind: if awaits_approval { "waiting" } else { "outcome_unknown" }.into(),
             since: Timestamp::from_millis(key.created_at_ms).into(),
             account: key.account,
             reservation_id: key.reservation_id,

@@ -104,7 +104,7 @@ impl Operator {
         here_only: bool,
     ) -> Result<Cancellable, CancelError> {
         let id = &operator_id(id).ok_or(CancelError::NotFound)?;
-        let waiting = self.keys.find_waiting(id).await?;
+        let waiting = self.keys.find_awaiting_approval(id).await?;
         let waiting = waiting.filter(|_| !here_only && self.booking.is_some()).map(Box::new);
         let seen = match (self.find_booked_reservation(id).await, waiting.clone()) {
             (Err(CancelError::Because(_)), Some(creation)) => {

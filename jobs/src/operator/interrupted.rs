@@ -30,7 +30,7 @@ impl History {
         }
         let oldest = self.journal.first().filter(|_| is_cut).map_or(1, |entry| entry.attempt);
         // The rechecks of a key that waits for approval log no end, and never send its request.
-        let mut waits = is_cut && marks.is_waiting;
+        let mut waits = is_cut && marks.awaits_approval;
         for attempt in oldest.max(key.attempt - MAX_ATTEMPTS)..=key.attempt {
             let entries = || self.journal.iter().filter(|entry| entry.attempt == attempt);
             let said = |word: AuditWord| {

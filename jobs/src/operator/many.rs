@@ -220,7 +220,7 @@ impl Operator {
         let settle = |key: Record| async move {
             let settled = match evidence.finding(&self.with_lost_call(&key), window_ms) {
                 // Many lists leave out what is not approved yet.
-                Ok(Finding::NotBooked) if self.keys.is_waiting(&key).await.unwrap_or(true) => {
+                Ok(Finding::NotBooked) if self.keys.awaits_approval(&key).await.unwrap_or(true) => {
                     Err(Cause::new(CauseCode::WaitsForApproval, "its booking waits for approval"))
                 }
                 Ok(finding) => {

@@ -65,7 +65,7 @@ impl Operator {
         // A cancellation withdraws a change that waits for approval.
         let blocks = (key.operation, key.key_state())
             == (Operation::Change, KeyState::OutcomeUnknown)
-            && !self.keys.is_waiting(&key).await?;
+            && !self.keys.awaits_approval(&key).await?;
         Ok(if blocks { busy.blocked_by_change(&key.reference) } else { busy })
     }
 
@@ -94,7 +94,7 @@ impl Operator {
         let State::OutcomeUnknown { next_check_at_ms: Some(repeats_at_ms) } = key.state else {
             return Ok(None);
         };
-        if self.keys.is_waiting(key).await? {
+        if self.keys.awaits_approval(key).await? {
             return Ok(None);
         }
         let wait_ms = self.wait_after_repetition_ms(key);

@@ -85,7 +85,7 @@ impl Operator {
 
     /// Whether a worker of this key may have cancelled its hold or its pending booking.
     pub(super) async fn may_be_cancelled(&self, key: &Record) -> Result<bool, StoreError> {
-        let row = self.keys.find_waiting_row(key).await?;
+        let row = self.keys.find_approval_row(key).await?;
         Ok(row.is_some_and(|row| row.withdrawn_at_ms.is_some())
             || may_have_cancelled_hold(&self.keys.marks(key).await?))
     }

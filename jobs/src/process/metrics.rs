@@ -175,7 +175,7 @@ struct DatabaseGauges {
     uncancelled_bookings: i64,
     open_given_up_requests: i64,
     refresh_findings: i64,
-    waiting_keys: i64,
+    approval_keys: i64,
     /// How far the database's clock has moved against the steady clock of this process, since the
     /// first reading.
     clock_jump_ms: i64,
@@ -239,7 +239,7 @@ impl Exposition {
                 uncancelled_bookings: standing_booking::count(keys.db()).await?,
                 open_given_up_requests: broken_promise::count(keys.db()).await?,
                 refresh_findings: refresh_finding::count(keys.db()).await?,
-                waiting_keys: keys.count_waiting().await?,
+                approval_keys: keys.count_awaiting_approval().await?,
                 clock_jump_ms: 0,
             })
         });
@@ -386,7 +386,7 @@ impl Exposition {
                 uncancelled_bookings,
                 open_given_up_requests,
                 refresh_findings,
-                waiting_keys,
+                approval_keys,
                 clock_jump_ms,
             },
         )) = last
@@ -476,7 +476,7 @@ impl Exposition {
         registry.register(
             "keys_waiting_for_approval",
             "Bookings and changes about which the booking system still decides",
-            gauge(waiting_keys),
+            gauge(approval_keys),
         );
         let ages = Family::<[(&'static str, String); 2], Gauge>::default();
         for run in runs {

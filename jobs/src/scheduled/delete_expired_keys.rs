@@ -92,7 +92,7 @@ impl DeleteExpiredKeys {
         let retention_ms = millis(self.retention);
         let rows = self.batch * 10;
         broken_promise::delete_resolved(db).await?;
-        self.keys.delete_obsolete_waiting_rows().await?;
+        self.keys.delete_obsolete_approval_rows().await?;
         let expire = || self.keys.expire(self.batch);
         let time_for_keys = self.time_limit / 3 * 2;
         let mut keys = pace.in_batches_until(time_for_keys, self.batch, expire).await?;

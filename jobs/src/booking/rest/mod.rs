@@ -536,7 +536,7 @@ impl Adapter for RestBookingSystem {
                 Lookup::Unknown(Fault::Missing)
             }
             // The engine knows whether we may have deleted it.
-            Ok(None) if context.is_waiting => Lookup::NotFound,
+            Ok(None) if context.awaits_approval => Lookup::NotFound,
             // The booking exists, and the search lags. After a refused cancellation, "not found"
             // would count as cancelled.
             Ok(None) if context.as_of(stamp).is_recent && context.booking_id.is_some() => {

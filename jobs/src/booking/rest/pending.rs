@@ -32,7 +32,8 @@ impl BookingRow {
         if finds_single_rows || !mapping.booking.may_be_pending {
             return false;
         }
-        let response_was_lost = context.awaits_change() && context.was_sent && !context.is_waiting;
+        let response_was_lost =
+            context.awaits_change() && context.was_sent && !context.awaits_approval;
         let had_values = context.writes.goes_back || context.writes.had_values;
         let may_be_earlier_version = self.state == State::Cancelled && had_values;
         response_was_lost
@@ -57,7 +58,7 @@ impl BookingRow {
                 Lookup::Pending(self.booking)
             }
             // It was confirmed once, and it may stay pending permanently, as an unpaid order does.
-            State::Pending if context.has_reservation && (is_ours || context.is_waiting) => {
+            State::Pending if context.has_reservation && (is_ours || context.awaits_approval) => {
                 Lookup::Found(self.booking)
             }
             State::Pending => Lookup::Unknown(Fault::Undecided),
@@ -124,7 +125,7 @@ mod tests {
             ("other values", lost, State::Refused, 2, false),
             ("active", lost, State::Pending, 3, false),
             ("no call", Context { was_sent: false, ..lost }, State::Refused, 3, false),
-            ("waiting", Context { is_waiting: true, ..lost }, State::Refused, 3, false),
+            ("waiting", Context { awaits_approval: true, ..lost }, State::Refused, 3, false),
         ] {
             let shown = Shown::read(values(quantity).to_string().as_bytes());
             let row = BookingRow {

@@ -16,7 +16,8 @@ impl RestBookingSystem {
         scope: &VariableScope,
         context: &Context<'_>,
     ) -> bool {
-        let stored = context.booking_id.filter(|_| context.has_reservation || context.is_waiting);
+        let stored =
+            context.booking_id.filter(|_| context.has_reservation || context.awaits_approval);
         let stored = stored.or(context.known_booking_id);
         stored.filter(|_| self.mapping.stable_ids).is_some_and(|stored| {
             self.mapping.booking.id_of(row, scope).is_ok_and(|id| !is_same_id(stored, &id))

@@ -127,7 +127,7 @@ impl<'a, 'b> ApprovalWorker<'a, 'b> {
         let adjusted = shown.map(|it| self.allowed_adjustment(it)).filter(|it| it != self.details);
         let adjusted =
             adjusted.map(|it| json!((it.quantity, it.starts_at, it.ends_at)).to_string());
-        self.store_row(Model { adjusted, ..self.waiting_row_for(booking) }, calls).await
+        self.store_row(Model { adjusted, ..self.approval_row_for(booking) }, calls).await
     }
 
     async fn act_on_lookup(
@@ -145,12 +145,12 @@ impl<'a, 'b> ApprovalWorker<'a, 'b> {
         }
         let is_predecessor = self.facts(stamp).may_be_replaced_booking(seen);
         let shown = if is_predecessor { None } else { booking.as_ref() };
-        let row = shown.map(|booking| self.waiting_row_for(booking));
-        let Some(mut row) = row.or_else(|| self.attempt.waiting.as_deref().cloned()) else {
+        let row = shown.map(|booking| self.approval_row_for(booking));
+        let Some(mut row) = row.or_else(|| self.attempt.approval.as_deref().cloned()) else {
             return Break(ApprovalOutcome::Waits);
         };
         // Store that the key waits before reading the withdrawal. A later withdrawal then finds the
-        // key waiting or completed, and is not lost.
+        // key undecided or completed, and is not lost.
         self.store(row.clone()).await?;
         let Ok(requested_at_ms) = self.open_withdrawal_at_ms().await else {
             return Break(ApprovalOutcome::Waits);
@@ -215,7 +215,7 @@ impl<'a, 'b> ApprovalWorker<'a, 'b> {
 
     /// Returns when somebody asked for a withdrawal, unless the booking system has refused it.
     async fn open_withdrawal_at_ms(&self) -> Result<Option<i64>, DatabaseFailed> {
-        let Some(row) = &self.attempt.waiting else { return Ok(None) };
+        let Some(row) = &self.attempt.approval else { return Ok(None) };
         let refused_ms = row.refused_wish_ms;
         let at_ms = wanted::withdrawal_requested_at_ms(self.attempt, self.details).await?;
         Ok(at_ms.filter(|at_ms| Some(*at_ms) > refused_ms))
@@ -243,9 +243,9 @@ impl<'a, 'b> ApprovalWorker<'a, 'b> {
         found: Lookup,
         stamp: LookupStamp,
     ) -> Option<(ObservedBooking, Option<Booking>)> {
-        let Attempt { before, waiting, .. } = &*self.attempt;
+        let Attempt { before, approval, .. } = &*self.attempt;
         let has_other_id = |booking: &Booking| {
-            waiting.as_ref().is_some_and(|row| !is_same_id(&row.booking_id, &booking.booking_id))
+            approval.as_ref().is_some_and(|row| !is_same_id(&row.booking_id, &booking.booking_id))
         };
         // Check that the booking results from this change. A lagging search may show an earlier
         // version, or the booking that the change replaced.
@@ -309,7 +309,7 @@ impl<'a, 'b> ApprovalWorker<'a, 'b> {
     /// Compares a booking with the request. The adjustments that the response showed count as
     /// requested, as far as [`Self::allowed_adjustment`] allows.
     fn compare_with_request(&self, Booking { shown, .. }: &Booking) -> ValuesComparison {
-        let stored = self.attempt.waiting.as_ref().and_then(|row| row.adjusted.as_deref());
+        let stored = self.attempt.approval.as_ref().and_then(|row| row.adjusted.as_deref());
         let mut adjusted = self.details.clone();
         if let Some(values) = stored.and_then(|json| serde_json::from_str(json).ok()) {
             (adjusted.quantity, adjusted.starts_at, adjusted.ends_at) = values;
@@ -343,9 +343,9 @@ impl<'a, 'b> ApprovalWorker<'a, 'b> {
 
     /// Returns the key's row in `waiting_key` for this active booking, and builds one if there is
     /// none.
-    fn waiting_row_for(&self, booking: &Booking) -> Model {
+    fn approval_row_for(&self, booking: &Booking) -> Model {
         let booking_id = booking.booking_id.clone();
-        match self.attempt.waiting.as_deref().cloned() {
+        match self.attempt.approval.as_deref().cloned() {
             Some(row) if is_same_id(&row.booking_id, &booking_id) => row,
             // The booking has a new id that no response has named, so clear `answered_until_ms`.
             // Keep `withdrawn_at_ms`, because a lagging search may show the cancelled booking
@@ -439,17 +439,17 @@ impl<'a, 'b> ApprovalWorker<'a, 'b> {
         let was_at_risk = self.attempt.marks.first_failure_ms_ago.take().is_some();
         if !was_at_risk
             && self.attempt.last_sent_ms_ago().is_none()
-            && self.attempt.waiting.as_deref() == Some(&row)
+            && self.attempt.approval.as_deref() == Some(&row)
         {
             return Continue(());
         }
         let keys = self.attempt.settler.keys();
         let ago = || self.attempt.shown_call_ms_ago();
-        let store = || keys.store_waiting(&self.attempt.lease, row.clone(), ago(), calls);
+        let store = || keys.store_approval_row(&self.attempt.lease, row.clone(), ago(), calls);
         match self.attempt.retry_statement(store).await.ok_or(DatabaseFailed) {
             Ok(Some((row, maybe_sent_until_ms))) => {
                 self.attempt.mark_call_time_stored(maybe_sent_until_ms);
-                self.attempt.waiting = Some(Box::new(row));
+                self.attempt.approval = Some(Box::new(row));
                 self.attempt.accepted.record_pending_approval();
                 Continue(())
             }

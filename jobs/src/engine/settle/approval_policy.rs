@@ -11,7 +11,7 @@ use crate::booking::freshness::{LookupStamp, WriteHistory};
 pub(crate) const FAST_POLLING_FOR_MS: i64 = 60_000;
 const FAST_POLL_INTERVAL_MS: i64 = 3_000;
 const SLOW_POLL_INTERVAL_MS: i64 = 45_000;
-/// A waiting key is listed for an operator after this time, or `ESCALATE_BEFORE_START_MS` before
+/// An undecided key is listed for an operator after this time, or `ESCALATE_BEFORE_START_MS` before
 /// its booking starts.
 const ESCALATE_AFTER_MS: i64 = 86_400_000;
 const ESCALATE_BEFORE_START_MS: i64 = 3_600_000;
@@ -95,7 +95,7 @@ impl ApprovalFacts {
         let may_be_withdrawn = self.writes.withdrawn_at_ms.is_some();
         let is_late = self.writes.is_past_call_window(self.stamp);
         let is_current = self.stamp.may_confirm_approval(self.writes.window_ms);
-        let may_refuse = self.stamp.may_refuse_waiting_key(&self.writes);
+        let may_refuse = self.stamp.may_end_approval(&self.writes);
         match seen {
             _ if may_be_withdrawn && !seen.is_active() => self.after_cancelled(),
             ObservedBooking::Pending

@@ -58,7 +58,7 @@ pub(super) struct Attempt<'a> {
     pub(super) marks: KeyMarks,
     /// The key's row in `waiting_key`, if it waits for approval. It is boxed because most attempts
     /// have none.
-    pub(super) waiting: Option<Box<waiting_key::Model>>,
+    pub(super) approval: Option<Box<waiting_key::Model>>,
     /// The last lookup failed. The release job then counts the key as unknown, even if it waits for
     /// approval, and rechecks a creation sooner.
     pub(super) lookup_failed: bool,
@@ -100,7 +100,7 @@ impl<'a> Attempt<'a> {
             write_checked_at: Mutex::default(),
             replacement_reference: None,
             marks: KeyMarks::default(),
-            waiting: None,
+            approval: None,
             lookup_failed: false,
             ended_with_answered_lookup: None,
             pauses: 0,
@@ -142,7 +142,7 @@ impl<'a> Attempt<'a> {
     /// Whether every call got a response that named the pending booking, so that none is still in
     /// flight.
     pub(super) fn all_calls_answered(&self) -> bool {
-        let answered_until_ms = self.waiting.as_ref().and_then(|row| row.answered_until_ms);
+        let answered_until_ms = self.approval.as_ref().and_then(|row| row.answered_until_ms);
         self.last_sent.is_none()
             && answered_until_ms.is_some_and(|at| Some(at) == self.record.maybe_sent_until_ms)
     }
@@ -151,11 +151,11 @@ impl<'a> Attempt<'a> {
     /// cancellation.
     pub(super) fn can_await_approval(&self) -> bool {
         self.record.operation != Operation::Cancel
-            && (self.settings().capabilities.lookup || self.waiting.is_some())
+            && (self.settings().capabilities.lookup || self.approval.is_some())
     }
 
     pub(super) fn still_awaits_approval(&self, outcome: &Outcome) -> bool {
-        self.waiting.is_some() && *outcome == Outcome::Pending
+        self.approval.is_some() && *outcome == Outcome::Pending
     }
 
     pub(super) const fn settings(&self) -> &'a SettleSettings {
@@ -314,7 +314,7 @@ impl<'a> Attempt<'a> {
 
     /// Ends the attempt without an outcome.
     pub(super) async fn stop(&mut self) -> Outcome {
-        if self.waiting.is_none()
+        if self.approval.is_none()
             && let Some(outcome) = self.put_back_if_unsent().await
         {
             return outcome;

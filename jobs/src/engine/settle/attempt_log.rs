@@ -41,7 +41,7 @@ pub(super) fn record_attempt(attempt: &Attempt<'_>, outcome: &Outcome) {
     let Attempt { settler, record, origin, .. } = attempt;
     let trigger = if attempt.trigger == Trigger::Request { "request" } else { "release_job" };
     settler.metrics().attempt_ended(record.operation, outcome.name(), trigger);
-    let was_unknown = *origin == LeaseOrigin::Recheck && attempt.waiting.is_none();
+    let was_unknown = *origin == LeaseOrigin::Recheck && attempt.approval.is_none();
     settler.counts().count_outcome(record.operation, outcome, was_unknown);
     // Do not log each recheck of a key that waits for approval. That may take days, and the call
     // log has the lookups.

@@ -31,7 +31,7 @@ pub enum Outcome {
 pub struct AttemptResult {
     pub outcome: Outcome,
     /// The outcome is pending only because the request waits for approval.
-    pub is_waiting: bool,
+    pub awaits_approval: bool,
     /// The outcome is pending only because the in-flight window of an earlier call has not ended.
     pub awaits_window: bool,
     /// The booking system is up, although it may not have accepted the call.

@@ -74,7 +74,7 @@ impl Settler {
         let outcome = work.instrument(span.clone()).await;
         span.record("outcome", outcome.name());
         attempt_log::record_attempt(&attempt, &outcome);
-        let is_waiting = attempt.still_awaits_approval(&outcome) && !attempt.lookup_failed;
+        let awaits_approval = attempt.still_awaits_approval(&outcome) && !attempt.lookup_failed;
         if attempt.record.operation == Operation::Cancel {
             // Box this future, so that it does not enlarge the future of every booking.
             Box::pin(self.record_cancellation_if_failed(
@@ -86,7 +86,7 @@ impl Settler {
         let awaits_window = outcome == Outcome::Pending && only_awaits_window(&attempt);
         AttemptResult {
             outcome,
-            is_waiting,
+            awaits_approval,
             awaits_window,
             has_reached_system: attempt.has_reached_system(),
             needs_rest: attempt.accepted.put_back == Some(PutBack::WorkerRests),
@@ -126,14 +126,14 @@ async fn load_state_and_dispatch(attempt: &mut Attempt<'_>) -> Outcome {
         let read = || attempt.settler.keys().marks_under_lease(&attempt.record, &attempt.lease);
         let Some(marks) = attempt.retry_statement(read).await else { return Outcome::Pending };
         let Some(marks) = marks else { return Outcome::LeaseLost };
-        if marks.is_waiting {
+        if marks.awaits_approval {
             let Some(row) = attempt
-                .retry_statement(|| attempt.settler.keys().find_waiting_row(&attempt.record))
+                .retry_statement(|| attempt.settler.keys().find_approval_row(&attempt.record))
                 .await
             else {
                 return Outcome::Pending;
             };
-            attempt.waiting = row.map(Box::new);
+            attempt.approval = row.map(Box::new);
         }
         attempt.marks = marks;
         attempt.restore_accepted_state();

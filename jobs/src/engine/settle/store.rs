@@ -117,7 +117,7 @@ impl Attempt<'_> {
             return self.store_recheck(next).await;
         }
         let now_ms = self.now_ms();
-        let next_check = match (&self.waiting, self.record.operation) {
+        let next_check = match (&self.approval, self.record.operation) {
             (Some(row), _) => Some(approval_policy::next_lookup_in_ms(
                 now_ms < row.slow_from_ms,
                 &situation,
@@ -141,7 +141,7 @@ impl Attempt<'_> {
     }
 
     fn early_recheck(&self, situation: &KeySituation) -> Option<NextRecheck> {
-        if self.record.operation != Operation::Create || self.waiting.is_some() {
+        if self.record.operation != Operation::Create || self.approval.is_some() {
             return None;
         }
         let limiter = self.settler.limiter();
@@ -164,7 +164,7 @@ impl Attempt<'_> {
         let keys = self.settler.keys();
         let sent = self.last_sent_ms_ago();
         let stored = self.store_outcome(|| keys.mark_unknown(&self.lease, sent, next)).await;
-        let is_new = self.origin != LeaseOrigin::Recheck && self.waiting.is_none();
+        let is_new = self.origin != LeaseOrigin::Recheck && self.approval.is_none();
         if stored == Some(Transition::Applied) && is_new {
             self.settler.counts().add(counts::UNKNOWN);
         }

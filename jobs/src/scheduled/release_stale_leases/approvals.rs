@@ -18,7 +18,7 @@ impl Run<'_> {
             return Ok(());
         }
         let lease = NewLease::of(self.settler);
-        let leased = self.settler.keys().take_waiting(&lease.token, lease.ms).await?;
+        let leased = self.settler.keys().take_awaiting_approval(&lease.token, lease.ms).await?;
         self.found.note(Work::Approval, leased.is_some().into(), 1);
         if let Some(leased) = leased {
             let attempt = self.attempt(leased, &lease, self.usual_setup());

@@ -28,7 +28,7 @@ impl Run<'_> {
         for request in withdrawal::take_due(keys.db(), hold_ms, room).await? {
             let settler = self.settler.clone();
             self.start_cancellation(async move {
-                settler.finish_withdrawal_unless_waiting(&request).await
+                settler.finish_withdrawal_after_decision(&request).await
             });
         }
         Ok(())

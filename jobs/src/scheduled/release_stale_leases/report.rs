@@ -52,7 +52,7 @@ impl ReleaseReport {
 
     /// Counts an attempt, unless its request only waits for approval.
     pub(super) fn count_attempt(&mut self, ended: &AttemptResult) {
-        if !ended.is_waiting {
+        if !ended.awaits_approval {
             self.awaiting_window += u64::from(ended.awaits_window);
             self.count(&ended.outcome);
         }

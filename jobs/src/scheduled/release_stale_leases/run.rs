@@ -142,7 +142,7 @@ impl<'a> Run<'a> {
         let work =
             self.work_of_task.remove(&done.as_ref().map_or_else(JoinError::id, |it| it.0))?;
         match done.map(|(_, ended)| ended) {
-            Ok(Ended::Attempt(ended)) if work == Work::Approval && !ended.is_waiting => {
+            Ok(Ended::Attempt(ended)) if work == Work::Approval && !ended.awaits_approval => {
                 self.report.rechecked += 1;
                 self.report.count(&ended.outcome);
             }

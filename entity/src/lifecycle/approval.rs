@@ -9,7 +9,7 @@ use sea_orm::{
     QueryTrait as _,
 };
 
-use super::fragments::{JOIN_WAITING_KEY, SAME_ATTEMPT, later_time_sql, next_attempt_sql};
+use super::fragments::{JOIN_APPROVAL_ROW, SAME_ATTEMPT, later_time_sql, next_attempt_sql};
 use super::{Keys, Lease, LeaseOrigin, LeasedKey, Transition};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
@@ -55,7 +55,7 @@ statement!(
 
 statement!(
     COUNT = "count waiting keys",
-    "SELECT count(*) FROM waiting_key WHERE (SELECT 1 FROM idempotency_key WHERE {JOIN_WAITING_KEY} \
+    "SELECT count(*) FROM waiting_key WHERE (SELECT 1 FROM idempotency_key WHERE {JOIN_APPROVAL_ROW} \
      AND {UNSETTLED} AND obstacle IS NULL AND parked_at_ms IS NULL) = 1"
 );
 
@@ -63,7 +63,7 @@ statement!(
 /// keeps its row, which stops a retry from booking again.
 fn has_ended_sql() -> String {
     format!(
-        "(SELECT 1 FROM idempotency_key WHERE {JOIN_WAITING_KEY} AND state <> 'completed') IS NULL"
+        "(SELECT 1 FROM idempotency_key WHERE {JOIN_APPROVAL_ROW} AND state <> 'completed') IS NULL"
     )
 }
 
@@ -84,7 +84,7 @@ statement!(
     "DELETE FROM waiting_key WHERE digest = $1"
 );
 
-/// Whether a call of a waiting key may still be in flight.
+/// Whether a call of an undecided key may still be in flight.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CallsAnswered {
     /// A response has just named the booking, and no earlier call can still arrive.
@@ -100,7 +100,7 @@ impl Keys {
     ///
     /// # Errors
     /// [`StoreError`]: the row may be stored. Storing it again is harmless.
-    pub async fn store_waiting(
+    pub async fn store_approval_row(
         &self,
         lease: &Lease,
         mut row: Model,
@@ -135,28 +135,31 @@ impl Keys {
     }
 
     /// Returns the key's row in `waiting_key`, even if the key is settled by now.
-    pub async fn find_waiting_row(&self, key: &Record) -> Result<Option<Model>, StoreError> {
+    pub async fn find_approval_row(&self, key: &Record) -> Result<Option<Model>, StoreError> {
         let query = Entity::find_by_id(key.digest.as_bytes().to_vec())
             .filter(Column::Reference.eq(&key.reference));
         Ok(self.db.select_as("find waiting key", &query.into_query()).await?.pop())
     }
 
     /// Finds the reservation's creation or change that waits for approval, unless it is parked.
-    pub async fn find_waiting(&self, reservation_id: &str) -> Result<Option<Record>, StoreError> {
+    pub async fn find_awaiting_approval(
+        &self,
+        reservation_id: &str,
+    ) -> Result<Option<Record>, StoreError> {
         let key = match self.find_unsettled_change(reservation_id).await? {
             Some(change) => Some(change),
             None => self.find_by_reference(reservation_id).await?,
         };
         match key.filter(|key| key.reservation_id == reservation_id) {
-            Some(key) if self.is_waiting(&key).await? => Ok(Some(key)),
+            Some(key) if self.awaits_approval(&key).await? => Ok(Some(key)),
             Some(_) | None => Ok(None),
         }
     }
 
     /// Whether the key is unsettled, waits for approval, and is not parked.
-    pub async fn is_waiting(&self, key: &Record) -> Result<bool, StoreError> {
+    pub async fn awaits_approval(&self, key: &Record) -> Result<bool, StoreError> {
         Ok(matches!(key.key_state(), KeyState::InProgress | KeyState::OutcomeUnknown)
-            && self.find_waiting_row(key).await?.is_some()
+            && self.find_approval_row(key).await?.is_some()
             && !self.marks(key).await?.is_parked)
     }
 
@@ -191,13 +194,13 @@ impl Keys {
 
     /// Counts the keys that wait for approval and have no other problem. [`Keys::backlog`] does not
     /// count them as unknown.
-    pub async fn count_waiting(&self) -> Result<i64, StoreError> {
+    pub async fn count_awaiting_approval(&self) -> Result<i64, StoreError> {
         let row = self.db.read(&COUNT, Vec::new()).await?.pop();
         Ok(row.map(|row| row.try_get_by_index(0)).transpose()?.unwrap_or_default())
     }
 
     /// Deletes the rows of keys that are completed or gone.
-    pub async fn delete_obsolete_waiting_rows(&self) -> Result<(), StoreError> {
+    pub async fn delete_obsolete_approval_rows(&self) -> Result<(), StoreError> {
         if self.db.can_skip_write(&ANY_ENDED, Vec::new()).await? {
             return Ok(());
         }
