@@ -9,34 +9,29 @@ use super::schemas::KeyBody;
 use crate::problem::Problem;
 use crate::state::Service;
 
-/// Describes the keys, in their order. That takes one statement, or none if all are completed.
+/// Describes the keys, in their order. That takes one statement, or none if all are completed. Only
+/// an order that was given up needs further reads.
 pub(super) async fn describe_keys(
     service: &Service,
     keys: &[Record],
 ) -> Result<Vec<KeyBody>, Problem> {
-    let uncompleted = keys.iter().filter(|key| key.key_state() != KeyState::Completed);
-    let marks = read_marks(service, uncompleted.map(|key| key.reference.clone()).collect()).await?;
-    let (operator, no_marks) = (service.operator(), KeyMarks::default());
-    let describe = |key: &Record| {
-        let marks = marks.get(&key.reference).unwrap_or(&no_marks);
-        let accepted = AcceptedRequest::of(key, marks, operator.settings.retry_accepted_for);
-        KeyBody::new(key, marks, accepted, operator.wait_ends_at_ms(key))
+    let (operator, keys) = (service.operator(), keys.to_vec());
+    let describe = async move {
+        let uncompleted = keys.iter().filter(|key| key.key_state() != KeyState::Completed);
+        let references = Vec::from_iter(uncompleted.map(|key| key.reference.as_str()));
+        let mut marks = HashMap::new();
+        if !references.is_empty() {
+            let found = operator.keys.find_uncompleted(&references).await?;
+            marks.extend(found.into_iter().map(|(key, marks)| (key.reference, marks)));
+        }
+        let limit = operator.settings.retry_accepted_for;
+        let mut bodies = Vec::new();
+        for key in &keys {
+            let marks: KeyMarks = marks.get(&key.reference).cloned().unwrap_or_default();
+            let accepted = AcceptedRequest::of(&operator.keys, key, &marks, limit).await?;
+            bodies.push(KeyBody::new(key, &marks, accepted, operator.wait_ends_at_ms(key)));
+        }
+        Ok(bodies)
     };
-    Ok(keys.iter().map(describe).collect())
-}
-
-async fn read_marks(
-    service: &Service,
-    references: Vec<String>,
-) -> Result<HashMap<String, KeyMarks>, Problem> {
-    if references.is_empty() {
-        return Ok(HashMap::new());
-    }
-    let keys = service.keys.clone();
-    let read = async move {
-        let references: Vec<_> = references.iter().map(String::as_str).collect();
-        keys.find_uncompleted(&references).await
-    };
-    let found = service.storage(read).await?;
-    Ok(found.into_iter().map(|(key, marks)| (key.reference, marks)).collect())
+    service.storage(describe).await
 }

@@ -87,6 +87,7 @@ impl RefreshReservations {
             claimed,
             counts: RefreshCounts::new(self.follows_changes),
             last_fault: None,
+            lookups: 0,
         };
         let stopped = run.go_round(stop).await;
         let Run { claimed, counts, last_fault, .. } = run;
@@ -107,8 +108,9 @@ struct Run {
     follows_changes: bool,
     claimed: ClaimedRun,
     counts: RefreshCounts,
-    /// The last failure for a confirmed reservation.
+    /// The last 429, or failure for a confirmed reservation.
     last_fault: Option<Fault>,
+    lookups: u32,
 }
 
 /// A break completes the words "the run has stopped".
@@ -144,7 +146,7 @@ impl Run {
         Ok(Some("early"))
     }
 
-    /// After a break, the next run begins with this reservation.
+    /// After a break, the next run usually begins with this reservation.
     async fn step(&mut self, id: &str, stop: &CancellationToken) -> Result<Step, OperatorError> {
         // Its batch may be minutes old.
         let Some(seen) = reservation::find_any(self.operator.keys.db(), id).await? else {
@@ -157,13 +159,21 @@ impl Run {
         if !self.claimed.take_lookup(BUDGET).await? {
             return Ok(Step::Break("at the end of its budget"));
         }
+        self.lookups += 1;
         let fault = match seen.status {
             Status::Confirmed => self.refresh(&seen).await?,
             Status::Cancelled => self.look_for_reactivation(&seen).await?,
         };
         stop.run_until_cancelled(tokio::time::sleep(PAUSE)).await;
         Ok(match fault {
-            Some(why) if why.is_429() => Step::Break("at a 429"),
+            Some(why) if why.is_429() => {
+                // It began this run, and may get a 429 forever. So the next run begins behind it.
+                if self.lookups == 1 {
+                    self.claimed.below_id = Some(seen.id);
+                }
+                self.last_fault = Some(why);
+                Step::Break("at a 429")
+            }
             Some(Fault::NoTurn { .. }) => Step::Break("without a spare slot"),
             _ => Step::Continue(()),
         })

@@ -5,6 +5,7 @@ use crate::support::prelude::*;
 tests!(both [
     a_rejected_reservation_says_why,
     only_a_request_that_missed_its_deadline_says_so,
+    an_order_that_another_request_has_booked_has_missed_no_deadline,
 ] sqlite [
     the_document_explains_each_status_and_leaves_the_reasons_open,
 ]);
@@ -71,6 +72,22 @@ async fn only_a_request_that_missed_its_deadline_says_so(case: &Case) {
     upstream.on_post(&body, []);
     service.post(&key, &body).await.expect_created();
     assert_eq!(why(&service, &id).await, json!({"status": "confirmed"}));
+}
+
+async fn an_order_that_another_request_has_booked_has_missed_no_deadline(case: &Case) {
+    let (upstream, service) = case.start_without_scheduler().await;
+    let body = changed(&case.body(), json!({"client_reference": "order-1"}));
+    upstream.on_post(&body, [vec![Status(401)], vec![Answer]]);
+    let ensure = service.request("POST", "/reservations/ensure").json(&body);
+    let id = ensure.prefer("respond-async, retry-for=3600").await.id();
+    case.wait_for_workers().await;
+    service.post(&case.key(), &body).await.expect_created();
+    case.expire_leases().await;
+    case.jobs(&upstream).arguments(["--once", "--job", "release"]).run().await.expect_success();
+    let later = "UPDATE idempotency_key SET created_at_ms = created_at_ms - 7200000, \
+         accepted_at_ms = accepted_at_ms - 7200000, retry_until_ms = retry_until_ms - 7200000";
+    case.database.execute(later).await;
+    assert_eq!(why(&service, &id).await, json!({"status": "released"}));
 }
 
 async fn the_document_explains_each_status_and_leaves_the_reasons_open(case: &Case) {

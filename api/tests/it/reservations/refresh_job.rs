@@ -16,7 +16,7 @@ tests!(both [
 ] sqlite [
     it_writes_nothing_but_a_cancellation_into_a_reservation,
     it_follows_changes_on_request_and_lists_the_rest,
-    it_stops_at_a_429_and_begins_there_again,
+    it_stops_at_a_429_and_begins_there_again_once,
     it_skips_what_has_ended_or_a_caller_has_cancelled,
     a_second_process_leaves_the_run_to_the_first,
     a_system_that_is_down_refuses_us_or_hangs_fails_the_run: "slow",
@@ -168,7 +168,7 @@ async fn a_finding_stays_until_it_is_dismissed_or_a_lookup_agrees(case: &Case) {
 async fn it_writes_nothing_but_a_cancellation_into_a_reservation(case: &Case) {
     let desk = Desk::open(case).await;
     let mut ids = Vec::new();
-    // The system has adjusted both to 4. Staff then leave one so, and put the other back.
+    // The system has adjusted each to 4. Staff then leave one so, put one back, and raise one.
     for quantity in [4, 1, 6] {
         let body = case.body();
         desk.upstream.on_post(&body, [vec![Showing(json!({"quantity": 4}))]]);
@@ -181,7 +181,11 @@ async fn it_writes_nothing_but_a_cancellation_into_a_reservation(case: &Case) {
     let before = case.database.rows_of(&tables).await;
     desk.run().await;
     assert_eq!(case.database.rows_of(&tables).await, before);
-    assert_eq!(findings(&desk.service).await, [format!("booking_differs {} quantity", ids[2])]);
+    let differs = |at: usize| format!("booking_differs {} quantity", ids[at]);
+    assert_eq!(findings(&desk.service).await, [differs(2), differs(1)]);
+    desk.service.request("POST", &format!("/reservations/{}/refresh", ids[1])).await;
+    desk.run().await;
+    assert_eq!(findings(&desk.service).await, [differs(2)]);
 }
 
 async fn it_follows_changes_on_request_and_lists_the_rest(case: &Case) {
@@ -212,14 +216,15 @@ async fn a_run_ends_with_its_budget_and_the_next_goes_on(case: &Case) {
     assert!(began.elapsed() >= Duration::from_secs(3));
 }
 
-async fn it_stops_at_a_429_and_begins_there_again(case: &Case) {
+async fn it_stops_at_a_429_and_begins_there_again_once(case: &Case) {
     let desk = Desk::open(case).await;
-    let [a, b, _] = desk.book().await;
+    let [a, b, c] = desk.book().await;
     desk.upstream.on_lookup([vec![Answer], vec![Busy(429, "1")]]);
     assert!(desk.run().await.contains("stopped at a 429"));
     // A run without any answer is no success.
     desk.job().run().await.expect_refusal();
-    assert_eq!(desk.lookups(), [&*a, &*b, &*b]);
+    desk.job().run().await.expect_refusal();
+    assert_eq!(desk.lookups(), [&*a, &*b, &*b, &*c]);
 }
 
 async fn it_skips_what_has_ended_or_a_caller_has_cancelled(case: &Case) {
@@ -369,6 +374,11 @@ async fn every_refresh_compares_the_item_but_no_name(case: &Case) {
         rooms.set(0, json!({"positions": [{"item": room}, {"item": room}]}));
         assert_eq!(differences(&service, &id).await, expected);
     }
+    // An expression that fails does not hide that the booking is active.
+    rooms.set(0, json!({"positions": 7}));
+    let here_only = ["reservations", "cancel", &id, "--here-only", "--reason", "gone"];
+    rooms.program(&mapped, "jobs").arguments(here_only).run().await.expect_refusal();
+    assert_eq!(differences(&service, &id).await, json!([]));
     mapped.verify_and_remove().await;
 
     let octo = Case::new(case.engine).await;

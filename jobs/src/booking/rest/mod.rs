@@ -561,7 +561,8 @@ impl Adapter for RestBookingSystem {
             State::Booked => {
                 let scope = self.scope(context, context.details);
                 let is_other = self.mapping.booking.has_other_item(&row.json, &scope);
-                let is_other = is_other.map_err(|error| lookup_fault(error.into()))?;
+                // The booking is active all the same, and safety checks rely on seeing that.
+                let is_other = is_other.inspect_err(log_mapping_error).unwrap_or(false);
                 Standing::Booked(row.booking).with_other_item(is_other)
             }
             State::Refused if !row.has_id(context.booking_id) => Standing::Other,

@@ -122,7 +122,6 @@ impl RowReader {
         self.shown.iter().any(|(name, _)| *name == field)
     }
 
-    /// Settling a key does not ask, so a mistake in `same_item` holds up no booking.
     pub(super) fn has_other_item(
         &self,
         row: &Value,
