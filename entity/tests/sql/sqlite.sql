@@ -74,6 +74,80 @@ UPDATE reservation
   WHERE id = $1
   AND version = $2;
 
+-- entity::lifecycle::approval::ANY_ENDED
+SELECT 1 FROM waiting_key
+  WHERE (SELECT 1 FROM idempotency_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference
+  AND state <> 'completed') IS NULL LIMIT 1;
+
+-- entity::lifecycle::approval::COUNT
+SELECT count(*) FROM waiting_key
+  WHERE (SELECT 1 FROM idempotency_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference
+  AND state IN ('in_progress', 'outcome_unknown')
+  AND obstacle IS NULL
+  AND parked_at_ms IS NULL) = 1;
+
+-- entity::lifecycle::approval::DELETE_ENDED
+DELETE FROM waiting_key
+  WHERE (SELECT 1 FROM idempotency_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference
+  AND state <> 'completed') IS NULL;
+
+-- entity::lifecycle::approval::FORGET
+DELETE FROM waiting_key
+  WHERE digest = $1;
+
+-- entity::lifecycle::approval::NOTE_SEND
+UPDATE idempotency_key
+  SET maybe_sent_until_ms = CASE WHEN maybe_sent_until_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND $3 IS NOT NULL THEN CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 ELSE CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 THEN maybe_sent_until_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 END END, unsent_attempt = NULL, unsent_failed_at_ms = NULL
+  WHERE digest = $1
+  AND lease_token = $2
+  AND state IN ('in_progress', 'outcome_unknown')
+  RETURNING maybe_sent_until_ms;
+
+-- entity::lifecycle::approval::NOTE_WAS_PENDING
+UPDATE idempotency_key
+  SET was_pending = $3
+  WHERE digest = $1
+  AND lease_token = $2;
+
+-- entity::lifecycle::approval::REOPEN
+UPDATE idempotency_key
+  SET state = 'outcome_unknown', attempt = attempt + 1, lease_token = NULL, accepted_at_ms = NULL, next_look_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  WHERE reference = $1
+  AND attempt = $2
+  AND state = 'released'
+  AND expires_at_ms IS NULL;
+
+-- entity::lifecycle::approval::TAKE_NOW
+UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $6 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $7)
+  AND (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $5 ELSE 0 END) THEN lease_until_ms + CASE WHEN (operation = 'createReservation'
+  AND lease_until_ms - created_at_ms >= $6 OR operation = 'changeReservation'
+  AND lease_until_ms - created_at_ms >= $7)
+  AND (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $5 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4
+  WHERE reference = $1
+  AND attempt = $2
+  AND state IN ('in_progress', 'outcome_unknown')
+  AND parked_at_ms IS NULL
+  AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+
 -- entity::lifecycle::claim::INSERT_CANCELLATION
 INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace)
   SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $10, $11, 'in_progress', 1, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), $13 FROM (SELECT id FROM reservation
@@ -496,7 +570,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND waiting_key.reference = idempotency_key.reference) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS NOT TRUE) IS TRUE
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
--- entity::lifecycle::lease::RECHECK_WAITING
+-- entity::lifecycle::lease::RECHECK_APPROVAL
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE (state IN ('outcome_unknown')) IS TRUE
   AND next_look_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
@@ -863,7 +937,7 @@ WITH given(wanted) AS (VALUES {rows}), batch AS (SELECT * FROM given
 -- entity::lifecycle::read::FOR_A_PERSON
 SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
+  AND waiting_key.reference = idempotency_key.reference) AS approval_since_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND (next_look_at_ms IS NULL OR obstacle IS NOT NULL OR coalesce((SELECT list_at_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
@@ -874,19 +948,19 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND maybe_sent_until_ms + $3 * 3 / 2 > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS NOT TRUE THEN created_at_ms + $2 END) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) UNION ALL
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
+  AND waiting_key.reference = idempotency_key.reference) AS approval_since_ms FROM idempotency_key
   WHERE (unsent_attempt = attempt) IS NOT TRUE
   AND (state = 'in_progress') IS TRUE
   AND obstacle IS NOT NULL UNION ALL
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
+  AND waiting_key.reference = idempotency_key.reference) AS approval_since_ms FROM idempotency_key
   WHERE unsent_attempt = attempt
   AND (state = 'in_progress') IS TRUE
   AND obstacle IS NOT NULL UNION ALL
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
+  AND waiting_key.reference = idempotency_key.reference) AS approval_since_ms FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL
   AND obstacle IS NOT NULL ORDER BY created_at_ms LIMIT $1;
@@ -919,12 +993,12 @@ WITH given(wanted) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE wanted IS NOT NULL)
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
+  AND waiting_key.reference = idempotency_key.reference) AS approval_since_ms FROM idempotency_key
   WHERE reference IN (SELECT wanted FROM batch)
   AND state <> 'completed' UNION ALL
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
+  AND waiting_key.reference = idempotency_key.reference) AS approval_since_ms FROM idempotency_key
   WHERE reservation_id IN (SELECT wanted FROM batch)
   AND operation <> 'createReservation'
   AND state IN ('in_progress', 'outcome_unknown');
@@ -1107,80 +1181,6 @@ WITH given(leased_digest, leased_token, new_version, is_unsent, has_failed, due_
   AND CASE WHEN is_unsent = 1 THEN maybe_sent_until_ms IS NULL ELSE (SELECT 1 FROM closed_order
   WHERE closed_order.digest = leased_digest) IS NULL END
   RETURNING digest, lease_token, accepted_at_ms, retry_until_ms, unsent_version;
-
--- entity::lifecycle::waiting::ANY_ENDED
-SELECT 1 FROM waiting_key
-  WHERE (SELECT 1 FROM idempotency_key
-  WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference
-  AND state <> 'completed') IS NULL LIMIT 1;
-
--- entity::lifecycle::waiting::COUNT
-SELECT count(*) FROM waiting_key
-  WHERE (SELECT 1 FROM idempotency_key
-  WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference
-  AND state IN ('in_progress', 'outcome_unknown')
-  AND obstacle IS NULL
-  AND parked_at_ms IS NULL) = 1;
-
--- entity::lifecycle::waiting::DELETE_ENDED
-DELETE FROM waiting_key
-  WHERE (SELECT 1 FROM idempotency_key
-  WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference
-  AND state <> 'completed') IS NULL;
-
--- entity::lifecycle::waiting::FORGET
-DELETE FROM waiting_key
-  WHERE digest = $1;
-
--- entity::lifecycle::waiting::NOTE_SEND
-UPDATE idempotency_key
-  SET maybe_sent_until_ms = CASE WHEN maybe_sent_until_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND $3 IS NOT NULL THEN CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 ELSE CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 THEN maybe_sent_until_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 END END, unsent_attempt = NULL, unsent_failed_at_ms = NULL
-  WHERE digest = $1
-  AND lease_token = $2
-  AND state IN ('in_progress', 'outcome_unknown')
-  RETURNING maybe_sent_until_ms;
-
--- entity::lifecycle::waiting::NOTE_WAS_PENDING
-UPDATE idempotency_key
-  SET was_pending = $3
-  WHERE digest = $1
-  AND lease_token = $2;
-
--- entity::lifecycle::waiting::REOPEN
-UPDATE idempotency_key
-  SET state = 'outcome_unknown', attempt = attempt + 1, lease_token = NULL, accepted_at_ms = NULL, next_look_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  WHERE reference = $1
-  AND attempt = $2
-  AND state = 'released'
-  AND expires_at_ms IS NULL;
-
--- entity::lifecycle::waiting::TAKE_NOW
-UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
-  AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms + CASE WHEN (operation = 'createReservation'
-  AND lease_until_ms - created_at_ms >= $6 OR operation = 'changeReservation'
-  AND lease_until_ms - created_at_ms >= $7)
-  AND (SELECT since_ms FROM waiting_key
-  WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $5 ELSE 0 END) THEN lease_until_ms + CASE WHEN (operation = 'createReservation'
-  AND lease_until_ms - created_at_ms >= $6 OR operation = 'changeReservation'
-  AND lease_until_ms - created_at_ms >= $7)
-  AND (SELECT since_ms FROM waiting_key
-  WHERE waiting_key.digest = idempotency_key.digest
-  AND waiting_key.reference = idempotency_key.reference) IS NULL THEN $5 ELSE 0 END ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4
-  WHERE reference = $1
-  AND attempt = $2
-  AND state IN ('in_progress', 'outcome_unknown')
-  AND parked_at_ms IS NULL
-  AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::write_check::COMPLETE
 UPDATE idempotency_key
