@@ -23,8 +23,7 @@ def port():
 
 def start(name, *command, **settings):
     log = open(folder / f"{name}.log", "ab")
-    # The hourly refresh would add its lookups to any check that runs at its minute.
-    env = {**os.environ, "HOME": str(folder), "REFRESH_SCHEDULE": "off", **{key: str(value) for key, value in settings.items()}}
+    env = {**os.environ, "HOME": str(folder), **{key: str(value) for key, value in settings.items()}}
     running[name] = subprocess.Popen([str(part) for part in command], stdout=log, stderr=log, cwd=folder, env=env, start_new_session=True, **as_owner)
 
 

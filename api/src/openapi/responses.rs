@@ -53,8 +53,7 @@ const RESPONSES_BY_OPERATION: &[(&str, &[ResponseRow])] = &[
             (
                 202,
                 "Still in progress. `Prefer` asked for this early response; it shows the pending \
-                 reservation. Read `Location` until `status` is no longer `pending`. A resend \
-                 restarts a request that was given up, with a new deadline.",
+                 reservation.",
             ),
             (
                 409,
@@ -87,8 +86,7 @@ const RESPONSES_BY_OPERATION: &[(&str, &[ResponseRow])] = &[
             (
                 202,
                 "Still in progress. `Prefer` asked for this early response; it shows the pending \
-                 reservation. Read `Location` until `status` is no longer `pending`. A resend \
-                 restarts an order that was given up, with a new deadline.",
+                 reservation. Send the order again.",
             ),
             (
                 409,
@@ -396,11 +394,7 @@ fn headers(
         (
             "Retry-After",
             "integer",
-            if status == 202 {
-                "Number of seconds to wait before asking for the result."
-            } else {
-                "Number of seconds to wait before sending the same request again."
-            },
+            "Number of seconds to wait before sending the same request again.",
             matches!(status, 202 | 408 | 409 | 429 | 500 | 502 | 503),
         ),
         (

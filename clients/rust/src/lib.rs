@@ -15,7 +15,6 @@ mod retry_for;
 mod server;
 mod spelling;
 mod store;
-mod unfinished;
 
 pub use self::{
     client::{Answer, Client},

@@ -126,7 +126,7 @@ export class Call {
   #unknown(reason: string, options?: ErrorOptions): OutcomeUnknown {
     // The same call would begin `retryFor` anew.
     const advice = this.#retryFor
-      ? "the request may be accepted, so call again with the time that is left; an order can also be cancelled"
+      ? "the order may be accepted, so call again with the time that is left, or cancel the order"
       : "make the same call again later";
     return new OutcomeUnknown(`${reason}; ${advice}`, this.#lastProblem, this.attempts, options);
   }

@@ -150,7 +150,7 @@ pub(crate) async fn run(
                 older_than_ms,
                 after,
                 limit: limit.saturating_add(1),
-                ..KeyFilter::default()
+                only_refused: false,
             };
             let mut keys = operator.keys.list(&filter).await?;
             if keys.len() as u64 > *limit {

@@ -30,7 +30,6 @@ pub enum CauseCode {
     ReservationChanged,
     CancelledAlready,
     NeverConfirmed,
-    MayBeBooked,
     BookingStands,
     CancellationRefused,
     RefusedBecause,
@@ -68,11 +67,6 @@ pub enum CauseCode {
     NoClearAnswer,
     ChangeShown,
     ChangeNotShown,
-
-    // The refresh job has found this.
-    FieldsDiffer,
-    RefreshFoundNothing,
-    CancelledButActive,
 
     // A list does not tell.
     ListShowsNoChange,

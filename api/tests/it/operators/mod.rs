@@ -30,5 +30,4 @@ mod output;
 mod park;
 mod refusal_words;
 mod revoke_tokens;
-mod waiting_orders;
 mod words;
