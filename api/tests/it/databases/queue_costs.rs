@@ -84,7 +84,7 @@ async fn drain(wanted: i64, bookings: impl Fn() -> usize) -> Duration {
 
 /// Prints one line, and returns the attempts per minute and the rows that the job has read.
 async fn measure(trouble: Trouble, orders: i64) -> (i64, i64) {
-    /// A drain has the processors to itself.
+    /// Two drains at once would share the processors, and double both times.
     static DRAIN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
     let seconds = setting("QUEUE_SECONDS", 3);
     let to_drain = setting("QUEUE_DRAIN", 20).min(orders);

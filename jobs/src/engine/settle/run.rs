@@ -125,6 +125,7 @@ async fn load_state_and_dispatch(attempt: &mut Attempt<'_>) -> Outcome {
         // leave that mark behind, and the next worker would book again.
         let read = || attempt.settler.keys().marks_under_lease(&attempt.record, &attempt.lease);
         let Some(marks) = attempt.retry_statement(read).await else { return Outcome::Pending };
+        // A cancellation may have completed the key since the takeover.
         let Some(marks) = marks else { return Outcome::LeaseLost };
         if marks.awaits_approval {
             let Some(row) = attempt
