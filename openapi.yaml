@@ -524,7 +524,7 @@ paths:
                   "$ref": "#/components/examples/createReservation-202"
               schema:
                 "$ref": "#/components/schemas/Reservation"
-          description: "Still in progress. `Prefer` asked for this early response; it shows the pending reservation."
+          description: "Still in progress. `Prefer` asked for this early response; it shows the pending reservation. Read `Location` until `status` is no longer `pending`. A resend restarts a request that was given up, with a new deadline."
           headers:
             ETag:
               description: "Strong entity tag of this representation. Send it in `If-None-Match`; that of a reservation also in `If-Match`."
@@ -539,7 +539,7 @@ paths:
               schema:
                 type: "string"
             Retry-After:
-              description: "Number of seconds to wait before sending the same request again."
+              description: "Number of seconds to wait before asking for the result."
               schema:
                 type: "integer"
           links:
@@ -1020,7 +1020,7 @@ paths:
         - "Reservations"
   /reservations/ensure:
     post:
-      description: "Books at most once for each `client_reference` of your account, such as an order number, with no limit in time. It\nneeds no `Idempotency-Key`, so you store nothing but your orders. Send the same request until you get a final\nresponse, and again whenever you are not sure. If the order has a reservation, nothing is booked, and you get the\nreservation as it is now: **check its `status`**, because it may have been cancelled.\n\nPut the guest's phone number and email address in `contact`, and data of your own, such as a price, in `metadata`."
+      description: "Books at most once for each `client_reference` of your account, such as an order number, with no limit in time. It\nneeds no `Idempotency-Key`, so you store nothing but your orders. Send the same request until you get a final\nresponse, and again whenever you are not sure. If the order has a reservation, nothing is booked, and you get the\nreservation as it is now: **check its `status`**, because it may have been cancelled.\n\nAfter a 202, read `Location` instead. A resend restarts an order that was given up, with a new deadline.\n\nPut the guest's phone number and email address in `contact`, and data of your own, such as a price, in `metadata`."
       operationId: "ensureReservation"
       parameters:
         -
@@ -1115,7 +1115,7 @@ paths:
                   "$ref": "#/components/examples/ensureReservation-202"
               schema:
                 "$ref": "#/components/schemas/Reservation"
-          description: "Still in progress. `Prefer` asked for this early response; it shows the pending reservation. Send the order again."
+          description: "Still in progress. `Prefer` asked for this early response; it shows the pending reservation. Read `Location` until `status` is no longer `pending`. A resend restarts an order that was given up, with a new deadline."
           headers:
             ETag:
               description: "Strong entity tag of this representation. Send it in `If-None-Match`; that of a reservation also in `If-Match`."
@@ -1130,7 +1130,7 @@ paths:
               schema:
                 type: "string"
             Retry-After:
-              description: "Number of seconds to wait before sending the same request again."
+              description: "Number of seconds to wait before asking for the result."
               schema:
                 type: "integer"
           links:
@@ -1855,7 +1855,7 @@ paths:
               schema:
                 type: "string"
             Retry-After:
-              description: "Number of seconds to wait before sending the same request again."
+              description: "Number of seconds to wait before asking for the result."
               schema:
                 type: "integer"
           links:
@@ -3682,6 +3682,12 @@ components:
           description: "Number of items."
           format: "int32"
           type: "integer"
+        reason:
+          description: "Why a `rejected` or `released` reservation is not booked; absent if that is not known. The booking system refused it with `sold_out`, `not_available`, `too_many` or `other`. `cancelled`: it was cancelled before it was booked. `deadline`: it was accepted with a 202, and given up at its deadline. Later releases may add values."
+          type: "string"
+        reason_text:
+          description: "The words with which the booking system refused, for people. At most 200 characters, in its language."
+          type: "string"
         reserved_by:
           description: "Name of the person or company that reserves."
           type: "string"
@@ -3732,7 +3738,7 @@ components:
       title: "ReservationList"
       type: "object"
     ReservationStatus:
-      description: "State of a reservation."
+      description: "State of a reservation.\n\n- `pending`: not booked yet, or the outcome is not known yet. Read it again later, and do not book it in another way.\n- `confirmed`: booked. You can change or cancel it.\n- `rejected`: not booked, because it was refused, or cancelled in time. Read `reason`. Sending the same request again does not help.\n- `released`: no booking is known, and the service sends nothing more. If you still want it, send the same request again, with the same key or order number. Otherwise cancel it, because a late booking may still be found.\n- `cancelled`: no longer booked. It was booked and then cancelled. To book again, use a new key and a new order number."
       enum:
         - "pending"
         - "confirmed"

@@ -262,7 +262,7 @@ def compose_goes_live() -> None:
     assert psql("reservation", "SELECT count(*) FROM api_token") == "3", "a failed restore changes nothing"
     shell(block("backups.md", "live stop"), containers)
     assert [psql(name, "SELECT count(*) FROM api_token") for name in ("replaced", "reservation")] == ["3", "2"]
-    assert "1 same" in shell(block("containers.md", "refresh.lock"), containers)
+    assert "1 same" in shell("live exec -T jobs reservation-ctl bookings refresh", containers)
     shell(block("backups.md", "docker compose").splitlines()[-1] + "; pg_restore --list $dump", containers)
     end("real", 10)
 

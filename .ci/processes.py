@@ -23,7 +23,8 @@ def port():
 
 def start(name, *command, **settings):
     log = open(folder / f"{name}.log", "ab")
-    env = {**os.environ, "HOME": str(folder), **{key: str(value) for key, value in settings.items()}}
+    # The hourly refresh would add its lookups to any check that runs at its minute.
+    env = {**os.environ, "HOME": str(folder), "REFRESH_SCHEDULE": "off", **{key: str(value) for key, value in settings.items()}}
     running[name] = subprocess.Popen([str(part) for part in command], stdout=log, stderr=log, cwd=folder, env=env, start_new_session=True, **as_owner)
 
 

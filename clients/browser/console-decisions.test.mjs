@@ -342,6 +342,30 @@ test("Dismiss takes only the entry that was clicked", async (t) => {
     assert.deepEqual(await kinds(), ["not_cancelled"]);
 });
 
+test("the findings of the refresh job are listed in both languages, and a person dismisses one", async (t) => {
+    const { system, send, get, open } = await setUp(t, true, { REFRESH_SCHEDULE: "* * * * * *" });
+    for (const order of ["moved", "<b>gone</b>"]) await send("POST", "/reservations", { ...BODY, client_reference: order });
+    const kinds = async () => (await get("/operator/attention")).items.map(({ kind }) => kind).sort();
+    await eventually(async () => (await get("/health/ready")).jobs.some(({ job }) => job === "refresh-reservations"));
+    Object.assign(system.bookings[0], { item_code: "ROOM-202", quantity: 2 });
+    await eventually(async () => (await kinds()).length === 1);
+    system.bookings.pop();
+    await eventually(async () => (await kinds()).length === 2);
+
+    const phone = await open(PHONE);
+    await phone.locator("#attention li", { hasText: /moved.*異なる項目: 数量, 商品/ }).waitFor();
+    await phone.getByText("照会ジョブ").first().waitFor();
+    const page = await open(DESK);
+    await page.locator("#attention li", { hasText: /<b>gone<\/b>.*was not found/ }).waitFor();
+    await page.locator("#attention li", { hasText: /moved.*differs in: quantity, item/ }).getByRole("button").click();
+    await page.fill("#confirm [name=reason]", "told the shop");
+    await page.locator("#confirm", { hasText: "the shop is not told" }).waitFor();
+    await expectNoViolations(page);
+    await page.click("#yes");
+    await page.getByText("It is off the list.").waitFor();
+    assert.deepEqual(await kinds(), ["booking_not_found"]);
+});
+
 test("the accepted requests that wait have one entry, which nobody can dismiss", async (t) => {
     const { open } = await setUp(t, true);
     const cause = { code: "requests_waiting", value: "status <b>401</b>" };
@@ -351,7 +375,7 @@ test("the accepted requests that wait have one entry, which nobody can dismiss",
         await page.route("**/operator/attention", (route) => route.fulfill({ json: { items: [entry], more: false } }));
         await page.reload();
         assert.match(await page.textContent("#attention li"), words);
-        assert.equal(await page.locator("#attention li").locator("a, button").count(), 0);
+        assert.equal(await page.locator("#attention li").locator("a, button:not(.to-waiting)").count(), 0);
         await expectNoViolations(page);
     }
 });

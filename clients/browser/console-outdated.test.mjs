@@ -75,6 +75,28 @@ test("an erased guest leaves every page that nobody touches, and another guest's
     assert.equal(await other.inputValue("#search input"), "Taro");
 });
 
+test("Back does not bring an erased guest's address into the search field again", async (t) => {
+    const { service, send, open } = await startConsole(t, browser);
+    const searches = ["Taro", "hanako@example.com", "Jiro"];
+    await send("POST", "/reservations", { ...GUEST, contact: { email: searches[1] } });
+    for (const name of ["Taro Sato", "Jiro Sato"]) await send("POST", "/reservations", { ...GUEST, reserved_by: name });
+    const page = await open({}, "/reservations");
+    await page.locator("#search input:focus").waitFor();
+    for (const text of searches) {
+        await page.fill("#search input", text);
+        await page.keyboard.press("Enter");
+        await page.locator("#name:focus", { hasText: text.slice(0, 4) }).waitFor();
+    }
+    erase(service);
+    // Each search has one entry for its list, and one for its only match.
+    for (const [text, title] of [["Jiro", /match/], ["", /Arrivals/], ["", /Arrivals/], ["Taro", /match/]]) {
+        await page.goBack();
+        await page.waitForFunction((wanted) => globalThis.history.state.view.text === wanted, text);
+        await page.locator("#list-title", { hasText: title }).waitFor();
+        assert.equal(await page.inputValue("#search input"), text);
+    }
+});
+
 test("an erased guest leaves the dialog about a key that a colleague has settled", async (t) => {
     const system = await startBookingSystem({ hasLookups: false });
     t.after(system.stop);

@@ -241,7 +241,7 @@ test("an order that was cancelled before it was booked is shown as closed", asyn
     await call("POST", `${service.url}/reservations/cancel`, { client_reference: "order-2001" });
     const { page } = await open(DESK);
     await search(page, "order-2001");
-    await page.getByText("The shop (acme) has closed this order").waitFor();
+    await page.getByText("This order of the shop (acme) is closed").waitFor();
 });
 
 test("an order number is shown while the search goes on, and stays if the search fails", async () => {
@@ -348,7 +348,7 @@ test("a refused cancellation needs a person, and its history says that the booki
         await page.getByRole("link", { name: "order-1042" }).click();
         await page.locator("#notice").getByText("The booking may still be active").waitFor();
         assert.deepEqual((await history(page)).slice(1), [
-            "The shop asked to cancel the order",
+            "The order was closed, to cancel it",
             "The cancellation was refused",
         ]);
 
@@ -616,7 +616,7 @@ test("a booking and a change that wait for approval say so, and can be cancelled
         await page.getByRole("button", { name: "English" }).click();
         await page.goto(`${office.url}/console/reservations#${id}`);
         await cancel();
-        await page.locator("#status", { hasText: "refused" }).waitFor();
+        await page.locator("#status", { hasText: "cancelled in time" }).waitFor();
 
         const moved = await ask("Ueda");
         await page.goto(`${office.url}/console/reservations#${moved.id}`);

@@ -9,7 +9,7 @@ import { after, before, test } from "node:test";
 
 import { launch } from "./chromium.mjs";
 import { eventually } from "./console-fixture.mjs";
-import { CHANGE, CREATE, DELETE, execute, openForms, READ, setBody } from "./docs-fixture.mjs";
+import { CHANGE, CREATE, DELETE, execute, field, openForms, READ, setBody } from "./docs-fixture.mjs";
 import { freePort, startService } from "./service.mjs";
 
 const PROXIES = {
@@ -72,7 +72,11 @@ async function changeAndCancel(page) {
     assert.equal((await execute(page)).status, 201);
     const read = await execute(page, READ);
     await setBody(page, { quantity: 3, note: undefined }, CHANGE);
-    const [changed, cancelled] = [await execute(page, CHANGE), await execute(page, DELETE)];
+    const changed = await execute(page, CHANGE);
+    // The user copies the tag that the page shows.
+    await field(page, DELETE, "If-Match").fill(/etag: (\S+)/.exec(changed.text)[1]);
+    await field(page, DELETE, "id").fill(changed.request.url().split("/").pop());
+    const cancelled = await execute(page, DELETE);
     assert.deepEqual([read.status, changed.status, cancelled.status], [200, 200, 204]);
     assert.ok(changed.text.includes(`etag: ${cancelled.request.headers()["if-match"]}`), "the page shows the tag that works");
     return [read.headers.etag, changed.headers.etag];

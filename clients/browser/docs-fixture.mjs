@@ -1,4 +1,6 @@
 /** Works the forms of Swagger UI. */
+import assert from "node:assert/strict";
+
 import { TOKEN } from "./service.mjs";
 
 export const CREATE = "#operations-Reservations-createReservation";
@@ -49,6 +51,32 @@ export async function execute(page, operation = CREATE) {
 }
 
 export const field = (page, operation, name) => page.locator(`${operation} ${name === "body" ? ".body-param__text" : `input[placeholder="${name}"]`}`);
+
+export const noteOf = (page, operation) => page.locator(`${operation} .earlier-reservation`);
+
+export const contentOf = (request) => [request.url(), request.postDataJSON(), ...["if-match", "idempotency-key", "prefer"].map((name) => request.headers()[name])];
+
+/** The service carries the request out, and its response is lost. */
+export async function loseResponse(page, operation) {
+    let sent;
+    await page.route(/\/reservations/, (route) => route.fetch().then(() => ((sent = route.request()), route.abort())), { times: 1 });
+    await page.click(`${operation} .execute`);
+    await page.locator(`${operation} .result-line`, { hasText: "No response" }).waitFor();
+    return sent;
+}
+
+export async function reload(page, ...operations) {
+    // The address would unfold the last operation.
+    await page.evaluate(() => globalThis.history.replaceState(null, "", globalThis.location.pathname));
+    await page.reload();
+    for (const operation of operations) await tryItOut(page, operation);
+}
+
+/** Both forms that cancel must be open. */
+export async function assertNothingToCancel(page) {
+    const [body, id, tag] = await Promise.all([[CANCEL, "body"], [DELETE, "id"], [DELETE, "If-Match"]].map((which) => field(page, ...which).inputValue()));
+    assert.deepEqual([JSON.parse(body), id, tag], [{ client_reference: "" }, "", ""]);
+}
 
 /** Opens the page with a token, and with these operations ready for Execute. */
 export async function openForms(t, browser, url, operations, locale = "en-GB") {

@@ -5,7 +5,9 @@ import { after, before, test } from "node:test";
 
 import { launch } from "./chromium.mjs";
 import { eventually } from "./console-fixture.mjs";
-import { CANCEL, CHANGE, CREATE, DELETE, ENSURE, execute, field, openForms, READ, setBody } from "./docs-fixture.mjs";
+import {
+    assertNothingToCancel, CANCEL, CHANGE, contentOf, CREATE, DELETE, ENSURE, execute, field, loseResponse, noteOf, openForms, READ, reload, setBody,
+} from "./docs-fixture.mjs";
 import { startService, TOKEN } from "./service.mjs";
 
 let browser, service;
@@ -48,7 +50,29 @@ async function holdRequest(page, operation) {
     return eventually(() => held);
 }
 
-const contentOf = (request) => [request.url(), request.postData(), request.headers()["if-match"], request.headers()["idempotency-key"]];
+test("a form that cancels is never prefilled, not even after a lost response and a reload", async (t) => {
+    const page = await open(t, READ, CANCEL, DELETE);
+    const a = await book(page);
+    await execute(page, READ);
+    await assertNothingToCancel(page);
+    assert.equal((await execute(page, CANCEL)).status, 400);
+    assert.deepEqual(await statuses(a), ["confirmed"]);
+
+    await field(page, CANCEL, "body").fill(a.body);
+    await field(page, DELETE, "id").fill(a.id);
+    await loseResponse(page, CANCEL);
+    assert.equal((await loseResponse(page, DELETE)).headers()["if-match"], undefined);
+    await page.click(`${CANCEL} .reset`);
+    await eventually(async () => await field(page, CANCEL, "body").inputValue() !== a.body);
+    assert.equal(await page.evaluate(() => globalThis.sessionStorage.getItem("unfinished writes /")), "[]");
+
+    // The page of 0.19.0 has left these in the tab.
+    const writes = [{ name: "post /reservations/cancel", sent: { "request body": a.body } }, { name: "delete /reservations/{id}", sent: { id: a.id, "If-Match": a.etag } }];
+    await page.evaluate((text) => globalThis.sessionStorage.setItem("unfinished writes /", text), JSON.stringify(writes));
+    await reload(page, CANCEL, DELETE);
+    await assertNothingToCancel(page);
+    assert.equal(await noteOf(page, `:is(${CANCEL}, ${DELETE})`).count(), 0);
+});
 
 for (const [operation, name] of [[CANCEL, "body"], [DELETE, "id"]]) {
     test(`a pasted ${name} cancels its own booking, and an emptied one stays empty`, async (t) => {
@@ -67,55 +91,47 @@ for (const [operation, name] of [[CANCEL, "body"], [DELETE, "id"]]) {
         await book(page);
         assert.equal(await input.inputValue(), "");
     });
-
-    test(`an untouched ${name} follows the last booking, also while it is folded`, async (t) => {
-        const page = await open(t, operation);
-        const a = await book(page);
-        await execute(page, operation);
-        const b = await book(page);
-        await setFolded(page, operation, true);
-        const c = await book(page);
-        await setFolded(page, operation, false);
-        await execute(page, operation);
-        assert.deepEqual(await statuses(a, b, c), ["cancelled", "confirmed", "cancelled"]);
-    });
 }
 
-test("pasting the value that is shown keeps it, until Reset", async (t) => {
-    const page = await open(t, CANCEL);
-    const a = await book(page);
-    await field(page, CANCEL, "body").fill(a.body);
+test("an untouched id follows the last booking, also while it is folded, and a pasted one stays", async (t) => {
+    const page = await open(t, CHANGE);
+    const input = field(page, CHANGE, "id");
     await book(page);
-    assert.equal((await execute(page, CANCEL)).request.postData(), a.body);
-    await page.click(`${CANCEL} .reset`);
-    const c = await book(page);
-    assert.equal((await execute(page, CANCEL)).request.postData(), c.body);
+    await setFolded(page, CHANGE, true);
+    const { id } = await book(page);
+    await setFolded(page, CHANGE, false);
+    assert.ok((await execute(page, CHANGE)).request.url().endsWith(id));
+    for (const entered of [id, ""]) {
+        await input.fill(entered);
+        await book(page);
+        await foldAndUnfold(page, CHANGE);
+        assert.equal(await input.inputValue(), entered);
+    }
 });
 
-for (const [operation, failures] of [[CANCEL, ["lost", 504]], [DELETE, [409, 429]], [CHANGE, [202, 404]]]) {
-    test(`${operation.split("-").pop()} stays as it was sent until a final response: ${failures}`, async (t) => {
-        const page = await open(t, operation);
+test("a change stays as it was sent until a final response", async (t) => {
+    const page = await open(t, CHANGE);
+    await book(page);
+    const sent = [];
+    // A 202 without a reservation comes from a gateway.
+    for (const status of ["lost", 202, 404]) {
+        const route = await holdRequest(page, CHANGE);
+        sent.push(contentOf(route.request()));
+        if (status === "lost") await book(page);
+        await (status === "lost" ? route.abort() : route.fulfill({ status, json: {} }));
+        await page.locator(`${CHANGE} .result-line`, { hasText: /./ }).waitFor();
         await book(page);
-        const sent = [];
-        for (const status of failures) {
-            const route = await holdRequest(page, operation);
-            sent.push(contentOf(route.request()));
-            if (status === "lost") await book(page);
-            await (status === "lost" ? route.abort() : route.fulfill({ status, json: {} }));
-            await page.locator(`${operation} .result-line`, { hasText: /./ }).waitFor();
-            await book(page);
-        }
-        await foldAndUnfold(page, operation);
-        const retry = await execute(page, operation);
-        for (const content of sent) assert.deepEqual(contentOf(retry.request), content);
-        assert.equal(retry.status, operation === CHANGE ? 200 : 204);
+    }
+    await foldAndUnfold(page, CHANGE);
+    const retry = await execute(page, CHANGE);
+    for (const content of sent) assert.deepEqual(contentOf(retry.request), content);
+    assert.equal(retry.status, 200);
 
-        const target = async () => contentOf((await execute(page, operation)).request).slice(0, 2).join();
-        assert.equal(await target(), sent[0].slice(0, 2).join(), "one more click hits no later booking");
-        const next = await book(page);
-        assert.ok((await target()).includes(operation === CANCEL ? next.body : next.id));
-    });
-}
+    const target = async () => (await execute(page, CHANGE)).request.url();
+    assert.equal(await target(), sent[0][0], "one more click hits no later booking");
+    const { id } = await book(page);
+    assert.ok((await target()).endsWith(id));
+});
 
 const problem = (status, code, retry) => ({ status, json: { code, retry } });
 const UNAUTHENTICATED = problem(401, "unauthenticated", "corrected");
@@ -134,29 +150,27 @@ async function respondWith(page, operation, response) {
 }
 
 test("only a response about the reservation frees the form of a lost request", async (t) => {
-    const page = await open(t, DELETE);
+    const page = await open(t, CHANGE);
     const followsAfter = async (response) => {
-        await respondWith(page, DELETE, response);
+        await respondWith(page, CHANGE, response);
         const { id } = await book(page);
-        return await field(page, DELETE, "id").inputValue() === id;
+        return await field(page, CHANGE, "id").inputValue() === id;
     };
     await book(page);
     assert.ok(await followsAfter(UNAUTHENTICATED), "a first attempt that was refused did nothing");
     for (const final of [problem(412, "version-stale", "corrected"), problem(422, "booking-rejected", "never")]) {
-        await respondWith(page, DELETE, { status: 504, body: "gateway" });
+        await respondWith(page, CHANGE, { status: 504, body: "gateway" });
         assert.ok(await followsAfter(final), `${final.status}`);
     }
-    await respondWith(page, DELETE, { status: 504, body: "gateway" });
+    await respondWith(page, CHANGE, { status: 504, body: "gateway" });
     for (const response of INCONCLUSIVE) assert.ok(!await followsAfter(response), `${response.status}`);
-    assert.match(await page.locator(`${DELETE} .result-line`).textContent(), /^200 from a gateway/);
+    assert.match(await page.locator(`${CHANGE} .result-line`).textContent(), /^200 from a gateway/);
 });
-
-const noteOf = (page, operation) => page.locator(`${operation} .earlier-reservation`);
 
 test("a form says that it may name an earlier reservation, also after its retry", async (t) => {
     const page = await open(t, CHANGE);
     await book(page);
-    await respondWith(page, CHANGE, { status: 202, json: {} });
+    await respondWith(page, CHANGE, { status: 504 });
     assert.equal(await noteOf(page, CHANGE).count(), 0);
     const { id } = await book(page);
     await noteOf(page, CHANGE).waitFor();
@@ -168,24 +182,30 @@ test("a form says that it may name an earlier reservation, also after its retry"
 });
 
 test("folding does not bring back the status of the request before", async (t) => {
-    const page = await open(t, DELETE);
+    const page = await open(t, CHANGE);
     await book(page);
-    assert.equal((await execute(page, DELETE)).status, 204);
+    assert.equal((await execute(page, CHANGE)).status, 200);
     await book(page);
-    const route = await holdRequest(page, DELETE);
-    await foldAndUnfold(page, DELETE);
-    assert.equal(await page.textContent(`${DELETE} .result-line`), "");
+    const route = await holdRequest(page, CHANGE);
+    await foldAndUnfold(page, CHANGE);
+    assert.equal(await page.textContent(`${CHANGE} .result-line`), "");
     await route.continue();
-    await page.locator(`${DELETE} .result-line`, { hasText: "204" }).waitFor();
+    await page.locator(`${CHANGE} .result-line`, { hasText: "key-reused" }).waitFor();
 });
 
 test("a gateway's text or redirect does not read as a success", async (t) => {
-    const page = await open(t, DELETE);
+    const page = await open(t, CHANGE);
     await book(page);
     for (const response of [{ status: 200, contentType: "text/plain", body: "OK" }, { status: 302 }, { status: 200 }]) {
-        await respondWith(page, DELETE, response);
-        assert.match(await page.textContent(`${DELETE} .result-line`), /from a gateway.*may have taken effect/);
+        await respondWith(page, CHANGE, response);
+        assert.match(await page.textContent(`${CHANGE} .result-line`), /from a gateway.*may have taken effect/);
     }
+});
+
+test("a gateway's 202 does not read as a hand-over", async (t) => {
+    const page = await open(t);
+    await respondWith(page, ENSURE, { status: 202, json: { queued: true } });
+    assert.match(await page.textContent(`${ENSURE} .result-line`), /from a gateway.*may have taken effect/);
 });
 
 test("each error of a gateway keeps its warning, until the service responds", async (t) => {
@@ -245,14 +265,19 @@ test("the warnings are in Japanese where the guide is", async (t) => {
     await line.filter({ hasText: "送信されていません。Idempotency-Key には" }).waitFor();
 });
 
-test("the forms name the reservation that was last read, as the guide says", async (t) => {
-    const page = await open(t, READ, CANCEL);
+test("the form of a change names the reservation that was last read, even one that was refused", async (t) => {
+    const page = await open(t, READ, CHANGE);
+    await setBody(page, { item_code: "SOLD-OUT", client_reference: randomUUID() }, ENSURE);
+    const refused = { id: /"instance": "[^"]*\/([\w-]+)"/.exec((await execute(page, ENSURE)).text)[1] };
+    await setBody(page, { item_code: "ROOM-101" }, ENSURE);
     const earlier = await book(page);
     await book(page);
-    await field(page, READ, "id").fill(earlier.id);
-    await execute(page, READ);
-    assert.equal(await field(page, CANCEL, "body").inputValue(), earlier.body);
-    assert.match(await page.innerText(".try"), /last booked or read.*Check the number/s);
+    for (const { id } of [earlier, refused]) {
+        await field(page, READ, "id").fill(id);
+        await execute(page, READ);
+        assert.equal(await field(page, CHANGE, "id").inputValue(), id);
+    }
+    assert.match(await page.innerText(".try"), /last booked or read.*fills in neither/s);
 });
 
 test("the response to a refresh frees its form, although it has no id of its own", async (t) => {
@@ -264,44 +289,33 @@ test("the response to a refresh frees its form, although it has no id of its own
     assert.equal(await field(page, refresh, "id").inputValue(), id);
 });
 
-test("Reset keeps the order of a cancellation that needs a retry", async (t) => {
-    const page = await open(t, CANCEL);
-    const a = await book(page);
-    await book(page);
-    await field(page, CANCEL, "body").fill(a.body);
-    await (await holdRequest(page, CANCEL)).abort();
-    await page.click(`${CANCEL} .reset`);
-    await book(page);
-    assert.equal((await execute(page, CANCEL)).request.postData(), a.body);
-});
-
 test("the late response to an earlier click does not free the form", async (t) => {
-    const page = await open(t, DELETE);
+    const page = await open(t, CHANGE);
     const a = await book(page);
-    await (await holdRequest(page, DELETE)).abort();
-    const earlier = await holdRequest(page, DELETE);
-    await page.click(`${DELETE} .btn-clear`); // enables Execute again
-    await (await holdRequest(page, DELETE)).abort();
-    await page.locator(`${DELETE} .result-line`, { hasText: "No response" }).waitFor();
+    await (await holdRequest(page, CHANGE)).abort();
+    const earlier = await holdRequest(page, CHANGE);
+    await page.click(`${CHANGE} .btn-clear`); // enables Execute again
+    await (await holdRequest(page, CHANGE)).abort();
+    await page.locator(`${CHANGE} .result-line`, { hasText: "No response" }).waitFor();
     await earlier.continue();
-    await page.locator(`${DELETE} .result-line`, { hasText: "204" }).waitFor();
+    await page.locator(`${CHANGE} .result-line`, { hasText: "200" }).waitFor();
     await book(page);
-    assert.equal(await field(page, DELETE, "id").inputValue(), a.id);
+    assert.equal(await field(page, CHANGE, "id").inputValue(), a.id);
 });
 
 test("a prefilled If-Match belongs to the id beside it, and a typed one is sent as it is", async (t) => {
-    const page = await open(t, DELETE);
+    const page = await open(t, CHANGE);
     const [a, b] = [await book(page), await book(page)];
     const tagSentWith = async (id) => {
-        await field(page, DELETE, "id").fill(id);
-        return (await execute(page, DELETE)).request.headers()["if-match"];
+        await field(page, CHANGE, "id").fill(id);
+        await page.click(`${CHANGE} .new-key`);
+        return (await execute(page, CHANGE)).request.headers()["if-match"];
     };
-    assert.equal(await tagSentWith(a.id), a.etag);
     assert.equal(await tagSentWith(randomUUID()), undefined);
     assert.equal(await tagSentWith(b.id), b.etag);
-    await (await holdRequest(page, DELETE)).abort();
+    await (await holdRequest(page, CHANGE)).abort();
     assert.equal(await tagSentWith(a.id), a.etag, "the tag of the lost request is not that of this id");
-    await field(page, DELETE, "If-Match").fill(`W/${a.etag}`);
+    await field(page, CHANGE, "If-Match").fill(`W/${a.etag}`);
     assert.equal(await tagSentWith(b.id), `W/${a.etag}`);
 });
 
@@ -319,13 +333,25 @@ test(`in a random order, each request carries what the user last entered (SEED=$
     const [entered, log] = [new Map(), []];
     let last = bookings[1];
 
-    async function send(operation, meant = entered.get(operation) ?? last) {
+    const cancels = (operation) => [DELETE, CANCEL].includes(operation);
+    /** Unfolds a form, and returns the booking that it must name. A form that cancels has none until the user enters it. */
+    async function prepare(operation) {
         await setFolded(page, operation, false);
+        if (cancels(operation) && !entered.has(operation)) {
+            const shown = await field(page, operation, operation === CANCEL ? "body" : "id").inputValue();
+            assert.equal(operation === CANCEL ? JSON.parse(shown).client_reference : shown, "", log.join("\n"));
+            await steps.paste(operation);
+        }
+        return entered.get(operation) ?? last;
+    }
+    async function send(operation, earlier) {
+        const current = await prepare(operation);
+        const meant = earlier ?? current;
         if (operation === CHANGE) await page.click(`${CHANGE} .new-key`);
         const { request, status, headers } = await execute(page, operation);
         const carried = operation === CANCEL ? request.postData() : request.url().split("/").pop();
         assert.equal(carried, operation === CANCEL ? meant.body : meant.id, log.join("\n"));
-        if ([CHANGE, DELETE].includes(operation)) assert.equal(request.headers()["if-match"], meant.etag, log.join("\n"));
+        assert.equal(request.headers()["if-match"], operation === CHANGE ? meant.etag : undefined, log.join("\n"));
         if (status === 200) last = Object.assign(meant, { etag: headers.etag });
     }
     const steps = {
@@ -335,8 +361,7 @@ test(`in a random order, each request carries what the user last entered (SEED=$
         fold: (operation) => setFolded(page, operation, true),
         async retry(operation) {
             if (operation === READ) return;
-            const meant = entered.get(operation) ?? last;
-            await setFolded(page, operation, false);
+            const meant = await prepare(operation);
             const route = await holdRequest(page, operation);
             await foldAndUnfold(page, operation);
             assert.equal(await page.textContent(`${operation} .result-line`), "", log.join("\n"));
@@ -347,7 +372,6 @@ test(`in a random order, each request carries what the user last entered (SEED=$
             await noteOf(page, operation).waitFor({ state: entered.has(operation) ? "detached" : "visible" });
             const hasPasted = pick([true, false]);
             if (hasPasted) await steps.paste(operation);
-            else if (operation === CANCEL && entered.delete(CANCEL)) await page.click(`${CANCEL} .reset`);
             await send(operation, hasPasted ? entered.get(operation) : meant);
             // The form has missed a booking, and follows again from the next one.
             if (!entered.has(operation)) await noteOf(page, operation).waitFor();

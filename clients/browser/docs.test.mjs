@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 
 import { launch } from "./chromium.mjs";
-import { authorize, CANCEL, CHANGE, CREATE, ENSURE, execute, KEY, keyInput, setBody, TICKET, tryItOut } from "./docs-fixture.mjs";
+import { authorize, CANCEL, CHANGE, CREATE, ENSURE, execute, KEY, keyInput, READ, setBody, TICKET, tryItOut } from "./docs-fixture.mjs";
 import { freePort, startProxy, startService, TOKEN } from "./service.mjs";
 
 const PICTURES = process.env.SCREENSHOTS;
@@ -182,7 +182,7 @@ test("the steps suggested on the page work", async () => {
   try {
     const { page, faults } = await open(`${service.url}/docs`);
     await picture(page, "docs-light");
-    assert.match(await page.innerText(".try"), /^(?!.*really books).*After a 201, a reload makes a new key, which books again.*SLOW-/s);
+    assert.match(await page.innerText(".try"), /^(?!.*really books).*After a 201 or 202, a reload makes a new key, which books again.*SLOW-/s);
     await authorize(page);
     await tryItOut(page);
 
@@ -252,6 +252,7 @@ test("an order is booked once, shows its ticket and is cancelled, on every visit
       assert.ok(ticket.request.url().endsWith(`${made.headers["location"]}/booking`));
       assert.equal(ticket.status, 200);
       assert.match(ticket.text, /ticket/);
+      await setBody(page, { client_reference: made.request.postDataJSON().client_reference }, CANCEL);
       assert.equal((await execute(page, CANCEL)).status, 204);
       assert.match((await execute(page, ENSURE)).text, /"cancelled"/);
       assert.deepEqual(faults, []);
@@ -262,31 +263,17 @@ test("an order is booked once, shows its ticket and is cancelled, on every visit
   }
 });
 
-test("the cancellation follows the order that was booked last, unless its number was typed", async () => {
+test("the 202 of a creation says to read Location, and that a resend gets a new deadline", async (t) => {
   const service = await startService();
-  try {
-    const { page, faults } = await open(`${service.url}/docs`);
-    await authorize(page);
-    await tryItOut(page, ENSURE);
-    const book = async (client_reference) => {
-      await setBody(page, { client_reference }, ENSURE);
-      assert.equal((await execute(page, ENSURE)).status, 201);
-    };
-    const cancel = async () => (await execute(page, CANCEL)).request.postDataJSON().client_reference;
-    await book("my-order-1");
-    await tryItOut(page, CANCEL);
-    assert.equal(await cancel(), "my-order-1");
-    await book('my "order" 2');
-    assert.equal(await cancel(), 'my "order" 2');
-    assert.match((await execute(page, ENSURE)).text, /"cancelled"/);
-    await setBody(page, { client_reference: "typed" }, CANCEL);
-    await book("my-order-3");
-    assert.equal(await cancel(), "typed");
-    assert.deepEqual(faults, []);
-    await page.close();
-  } finally {
-    await service.stop();
+  t.after(() => service.stop());
+  const { page } = await open(`${service.url}/docs`);
+  for (const operation of [CREATE, ENSURE]) {
+    await page.click(`${operation} .opblock-summary-control`);
+    const text = await page.innerText(`${operation} .response[data-code="202"]`);
+    assert.match(text, /Read Location until.*A resend restarts.*new deadline/s);
+    assert.doesNotMatch(text, /again/);
   }
+  await page.close();
 });
 
 test("the first screen shows the operations, and their errors are folded", async () => {
@@ -295,7 +282,7 @@ test("the first screen shows the operations, and their errors are folded", async
     for (const viewport of [{ width: 1280, height: 800 }, { width: 390, height: 844 }]) {
       const { page } = await open(`${service.url}/docs`, { viewport });
       const order = await page.locator(".opblock").evaluateAll((all) => all.map(({ id }) => `#${id}`));
-      assert.deepEqual(order.slice(0, 6), [CREATE, KEY, CHANGE, TICKET, ENSURE, CANCEL]);
+      assert.deepEqual(order.slice(0, 7), [CREATE, KEY, CHANGE, TICKET, ENSURE, READ, CANCEL]);
       const { y, height } = await page.locator(ENSURE).boundingBox();
       assert.ok(y + height <= viewport.height, `the fifth operation ends at ${y + height}`);
       await authorize(page);

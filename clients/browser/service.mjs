@@ -30,6 +30,7 @@ export async function startService(settings = {}, { isOpen = false } = {}) {
     DATABASE_URL: `sqlite://${folder}/reservations.db?mode=rwc`,
     LISTEN: `127.0.0.1:${port}`,
     SANDBOX_LISTEN: `127.0.0.1:${sandboxPort}`,
+    REFRESH_SCHEDULE: "off",
     ...(!isOpen && { API_TOKENS: `acme:${TOKEN}` }),
     ...settings,
   };
@@ -57,7 +58,7 @@ export async function startService(settings = {}, { isOpen = false } = {}) {
     spawn(join(API, "../jobs"), ["--once", "--job", job], { env: { ...env, ...changes }, stdio: "ignore" }).once("exit", resolve);
   });
   await start();
-  return { url, port, bookingUrl: `http://127.0.0.1:${sandboxPort}`, start, kill, stop, run, runJob, operatorToken };
+  return { url, port, databaseFile: `${folder}/reservations.db`, bookingUrl: `http://127.0.0.1:${sandboxPort}`, start, kill, stop, run, runJob, operatorToken };
 }
 
 /** Starts a reverse proxy that mounts `upstream` under `prefix`. `strips`: it removes the prefix before forwarding. `policy`: it adds this Content-Security-Policy. */

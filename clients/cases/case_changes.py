@@ -1,5 +1,6 @@
 """Cases: changing and cancelling a reservation."""
 
+import json
 import time
 
 import proxy as p
@@ -32,6 +33,8 @@ def etag_of_the_caller_or_the_store_is_not_cleaned(c: Case) -> None:
         tag = form.format(made["etag"].strip('"'))
         refused = c.call(operation="change", intent=form, id=made["id"], if_match=tag, body={"quantity": 5})
         assert refused.get("code") == "version-stale", refused
+        assert c.call(operation="resume", wanted=[form])["outcomes"] == {}
+        c.file(form).write_text(json.dumps(c.record(form) | {"given_up": False}))  # as releases up to 0.19.0 left it
         assert c.call(operation="resume", wanted=[form])["outcomes"] == {form: "needs-correction"}
     assert c.call(operation="get", id=made["id"])["quantity"] == 1
 

@@ -11,6 +11,9 @@ from typing import Any
 import proxy as p
 from case import PROBLEM, Case, faults
 
+#: What records of earlier releases lack, each with an invalid value.
+LATER_MEMBERS = {"token": 1, "witness": 1, "begun_at_us": "1", "retry_until_ms": "1", "given_up": "no"}
+
 
 def damaged(c: Case, content: bytes, requests: int = 0) -> None:
     c.file().write_bytes(content)
@@ -23,8 +26,10 @@ def damaged(c: Case, content: bytes, requests: int = 0) -> None:
 def damaged_record_is_not_sent(c: Case) -> None:
     c.check(c.call(), "unknown", requests=1, bookings=0)
     whole = c.record()
-    for member in whole.keys() - {"token", "witness"}:  # records of earlier releases have neither
+    for member in whole.keys() - LATER_MEMBERS.keys():
         damaged(c, json.dumps({name: whole[name] for name in whole if name != member}).encode(), requests=1)
+    for member, value in LATER_MEMBERS.items():
+        damaged(c, json.dumps(whole | {member: value}).encode(), requests=1)
     for wrong in [{"key": None}, {"key": 'a"b'}, {"intent": "order/2"}, {"state": "final"}, {"request": {"body": {}}}, {"replaced": [{}]}]:
         damaged(c, json.dumps(whole | wrong).encode(), requests=1)
     for body in [{}, {"id": "1"}, PROBLEM | {"retry": "corrected"}]:
@@ -50,8 +55,7 @@ def damaged_files_stop_no_other_order(c: Case) -> None:
     folder.mkdir()
     damaged = [*names[2:4], str(cut), str(foreign), str(folder)]
     listed = c.call(operation="unfinished")["intents"]
-    # The server's clock has seconds, so both healthy orders may have the same age.
-    assert sorted(listed[:2]) == names[:2] and sorted(listed[2:]) == sorted(damaged), listed
+    assert listed[:2] == names[:2] and sorted(listed[2:]) == sorted(damaged), listed
     outcomes = c.call(operation="resume", wanted=[names[0], names[2]])["outcomes"]
     assert outcomes.pop(str(folder)) in ("damaged", "store-failed"), outcomes
     assert outcomes == {names[0]: "done"} | dict.fromkeys(damaged[:-1], "damaged") and c.bookings() == 1, outcomes

@@ -58,7 +58,7 @@ class Run:
 
     The program reads the task as JSON and prints ``{"result": ...}``. ``operation`` is one of these:
 
-    - ``ensure``, ``hand-over``, ``get``, ``get-booking``, ``create``, ``change``, ``cancel``, ``look-up``.
+    - ``ensure``, ``hand-over``, ``get``, ``get-booking``, ``create``, ``change``, ``hand-over-change``, ``cancel``, ``look-up``.
     - ``unfinished`` also prints ``intents``.
     - ``resume`` continues the intents that ``wanted`` lists, and prints ``outcomes``: the result of each intent.
 

@@ -11,6 +11,7 @@ import tempfile
 from pathlib import Path
 
 import proxy as p
+from outage import until
 from service import ROOT, Service
 
 PRINTED_URL = "http://127.0.0.1:8000"
@@ -89,6 +90,30 @@ def change(service: Service, folder: Path) -> None:
     print("Python: the page's hint sends metadata, and its programs change a reservation once", flush=True)
 
 
+def hand_over(service: Service, folder: Path) -> None:
+    """Needs the SDK that the section for Python has installed."""
+    name, (program, commands) = read_section("Hand an order over")
+
+    def run(*faults: p.Fault, script: str = commands) -> tuple[subprocess.CompletedProcess[str], list[p.Seen]]:
+        with p.Proxy(service.port, list(faults)) as proxy:
+            (folder / name).write_text(program.replace(PRINTED_URL, proxy.url))
+            return shell(script, folder), proxy.seen
+
+    running = p.problem(503, "outcome-pending", "same_key", RETRY_AFTER)
+    done, seen = run(running, p.respond_with(202, {"message": "queued by a gateway"}), p.text_502, p.json_404, p.cut_before)
+    status, reservation_id = done.stdout.split()
+    limits = [int((each.prefer or "").removeprefix("respond-async, retry-for=")) for each in seen]
+    assert status == "pending" and len(limits) == 6 and limits[-1] <= limits[1] <= limits[0] - RETRY_AFTER < 3600, (limits, done)
+    until(lambda: service.get(f"/reservations/{reservation_id}")["status"] == "confirmed")
+    assert run()[0].stdout == f"confirmed {reservation_id}\n" and len(service.bookings("jiro")) == 1
+
+    done, seen = run(p.problem(422, "booking-rejected", "never"))
+    assert done.returncode != 0 and "booking-rejected" in done.stderr and len(seen) == 1, done
+    done, seen = run(script=commands.replace("+ 3600", "+ 0"))
+    assert done.returncode != 0 and "cancel it" in done.stderr and not seen, done
+    print("Python: the page's hand-over ends at the server's 202, and sends the time that is left", flush=True)
+
+
 def generate_with_pipx(folder: Path) -> None:
     """Runs the command of both READMEs with a PATH that has pipx, but none of our other Python tools."""
     lines = {line for page in ROOT.glob("README*.md") for line in page.read_text().splitlines()}
@@ -112,6 +137,7 @@ def main() -> None:
             follow(language, service, Path(folder))
             if language == "Python":
                 change(service, Path(folder))
+                hand_over(service, Path(folder))
 
 
 if __name__ == "__main__":

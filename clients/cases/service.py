@@ -48,6 +48,7 @@ class Service:
         self._environment = os.environ | {
             "DATABASE_URL": f"sqlite://{self.folder}/reservations.db?mode=rwc",
             "ALLOW_ANONYMOUS": "true",
+            "REFRESH_SCHEDULE": "off",
             "LISTEN": f"127.0.0.1:{self.port}",
             "SANDBOX_LISTEN": f"127.0.0.1:{self.sandbox_port}",
         }

@@ -61,6 +61,8 @@ services:
       # Jobs
       RELEASE_SCHEDULE:
       CLEANUP_SCHEDULE:
+      REFRESH_SCHEDULE:
+      REFRESH_FOLLOWS_CHANGES:
       SHUTDOWN_GRACE:
       # API
       ON_DUPLICATE:

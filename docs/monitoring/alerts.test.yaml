@@ -28,6 +28,8 @@ tests:
       - { series: 'reservation_api_oldest_webhook_event_seconds', values: "300x80" }
       - { series: 'reservation_api_disabled_webhooks', values: "0x80" }
       - { series: 'reservation_api_uncancelled_bookings', values: "0x56 1x2 0x21" }
+      - { series: 'reservation_api_refresh_findings', values: "0x80" }
+      - { series: 'reservation_api_job_last_success_age_seconds{job="reservation-api",exported_job="refresh-reservations",scheduled_job="refresh-reservations"}', values: "86000x80" }
       - { series: 'reservation_api_webhook_calls_total{result="delivered"}', values: "0+10x80" }
       - { series: 'reservation_api_webhook_calls_total{result="failed"}', values: "0+1x80" }
       - { series: 'reservation_api_database_clock_jump_seconds', values: "0x40 -1x40" }
@@ -53,6 +55,8 @@ tests:
       - { eval_time: 15m, alertname: ReservationWebhookLate }
       - { eval_time: 15m, alertname: ReservationWebhookFailing }
       - { eval_time: 15m, alertname: ReservationWebhookOff }
+      - { eval_time: 15m, alertname: ReservationBookingsDiffer }
+      - { eval_time: 15m, alertname: ReservationRefreshFails }
 
   - name: only jobs is scraped
     interval: 15s
@@ -89,6 +93,7 @@ tests:
       - { series: 'reservation_api_job_last_success_age_seconds{job="reservation-api",exported_job="release-stale-leases",scheduled_job="release-stale-leases"}', values: "5x80" }
     alert_rule_test:
       - { eval_time: 5m, alertname: ReservationReleaseJobFails }
+      - { eval_time: 5m, alertname: ReservationRefreshFails }
 
   - name: the first requests that cannot be stored begin a series
     interval: 15s
@@ -153,6 +158,8 @@ tests:
       - { series: 'reservation_api_oldest_webhook_event_seconds', values: "3700x80" }
       - { series: 'reservation_api_disabled_webhooks', values: "1x80" }
       - { series: 'reservation_api_uncancelled_bookings', values: "1x80" }
+      - { series: 'reservation_api_refresh_findings', values: "1x80" }
+      - { series: 'reservation_api_job_last_success_age_seconds{job="reservation-api",exported_job="refresh-reservations",scheduled_job="refresh-reservations"}', values: "100000x80" }
       - { series: 'reservation_api_webhook_calls_total{result="delivered"}', values: "0+1x80" }
       - { series: 'reservation_api_webhook_calls_total{result="failed"}', values: "0+10x80" }
       - { series: 'reservation_api_database_clock_jump_seconds', values: "0x40 -600x40" }
@@ -196,6 +203,12 @@ tests:
       - eval_time: 15m
         alertname: ReservationOrderNotCancelled
         exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: "A shop has cancelled an order, but its booking stands" } }]
+      - eval_time: 15m
+        alertname: ReservationBookingsDiffer
+        exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: The refresh job has found a booking at odds with its reservation } }]
+      - eval_time: 15m
+        alertname: ReservationRefreshFails
+        exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: No run of the refresh job has succeeded for a day } }]
       - eval_time: 15m
         alertname: ReservationWebhookFailing
         exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: More than half of the calls to webhooks fail } }]

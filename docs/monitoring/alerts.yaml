@@ -126,6 +126,19 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: "A shop has cancelled an order, but its booking stands" }
 
+      - alert: ReservationBookingsDiffer
+        expr: max(reservation_api_refresh_findings) > 0
+        for: 1m
+        labels: { severity: ticket }
+        annotations: { summary: The refresh job has found a booking at odds with its reservation }
+
+      - alert: ReservationRefreshFails
+        # The job is optional, so the rule is silent until its first success. It allows a nightly schedule.
+        expr: min(reservation_api_job_last_success_age_seconds{scheduled_job="refresh-reservations"}) > 90000
+        for: 1m
+        labels: { severity: ticket }
+        annotations: { summary: No run of the refresh job has succeeded for a day }
+
       - alert: ReservationWebhookFailing
         # It cannot fire if cron runs the webhook job, because nothing scrapes that process. The next rule still works.
         expr: >

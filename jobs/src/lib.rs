@@ -6,8 +6,8 @@
 //!   may die. A request only waits for the result.
 //! - [`booking`] has the adapters of booking systems, and [`limiter`] lets through only as many calls
 //!   as the system can serve.
-//! - [`scheduled`] runs three jobs: one takes over keys whose worker is gone, one deletes expired
-//!   keys, and one delivers [`webhooks`].
+//! - [`scheduled`] runs four jobs: one takes over keys whose worker is gone, one deletes expired
+//!   keys, one delivers [`webhooks`], and one notices what staff have done to bookings.
 //! - [`operator`] is what `reservation-ctl` and the console can do.
 //! - [`cli`] has the programs `jobs` and `reservation-ctl`, and their commands.
 //! - [`process`] is what any of our processes needs, whatever it serves.

@@ -15,6 +15,8 @@ const NAMES: &[&str] = &[
     "operator_action",
     "origin_change",
     "origin_period",
+    "refresh_finding",
+    "refresh_run",
     "reservation",
     "seaql_migrations",
     "server_settings",

@@ -77,6 +77,7 @@ impl<'a> ProcessSetup<'a> {
     fn start(&self, name: &'static str, arguments: &[&str], more: &[(&str, &str)]) -> Process {
         let (port, mut settings) = (free_port(), self.settings.clone());
         settings.extend(more.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
+        settings.insert("REFRESH_SCHEDULE".into(), "off".into());
         if name == "api" {
             settings.insert("LISTEN".into(), format!("127.0.0.1:{port}"));
         }

@@ -97,6 +97,7 @@ impl Servers {
             ("BOOKING_URL", &booking),
             ("LISTEN", "127.0.0.1:0"),
             ("BOOKING_PARTIAL_PATCH", "true"),
+            ("REFRESH_SCHEDULE", "off"),
         ]
         .into_iter()
         // The held request must stay in progress until its cell ends.

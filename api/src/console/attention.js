@@ -25,6 +25,9 @@ import { setHidden, update } from "./update.js";
 const FIRST_ENTRIES = 3;
 let showsAll = false;
 
+/** The kinds of entry that the refresh job makes. */
+const FINDINGS = ["booking_differs", "booking_not_found", "cancelled_but_active"];
+
 /** @param {Entry} entry */
 const nameOf = (entry) => entry.client_reference ?? entry.reservation_id;
 
@@ -36,7 +39,7 @@ const postDismissal = ({ reservation_id: id, kind }, body, signal) => ask(`reser
  * @type {(entry: Entry, listed: Entry[], changed: () => unknown) => void}
  */
 function dismiss(entry, listed, changed) {
-    const of = entry.kind === "broken_promise" ? "Promise" : "";
+    const of = entry.kind === "broken_promise" ? "Promise" : FINDINGS.includes(entry.kind) ? "Finding" : "";
     const { item_code, client_reference, account, reservation_id: reservation, kind } = entry;
     const entries = listed.filter((other) => other.reservation_id === reservation && other.kind === kind).map(({ cause, text, since }) =>
         group("p", "", [element("strong", t(`needs_${kind}`)), element("small", `${capitalized(explain(cause, text))} · ${time(since)}`)]));
@@ -63,7 +66,7 @@ function item(entry, listed, changed) {
     const href = key ? `#${key}` : `${ROOT}/console/reservations#${entry.reservation_id}`;
     const changes = entry.key && entry.key !== entry.reservation_id ? entry.reservation_id : null;
     const why = explain(entry.cause, entry.text);
-    const unlinked = entry.count ? fill("requestsWaiting", { n: entry.count }) : entry.webhook && `${t("webhook")} ${entry.webhook}:`;
+    const unlinked = entry.count ? element("button", fill("requestsWaiting", { n: entry.count }), { type: "button", className: "link to-waiting" }) : entry.webhook && `${t("webhook")} ${entry.webhook}:`;
     const text = element("div");
     text.append(
         unlinked || element("a", nameOf(entry), { href }),

@@ -1,5 +1,5 @@
 // Says in the reader's language why something cannot be done. The server sends a code beside each of its sentences.
-import { capitalized, element, fill, ROOT, t, time } from "./page.js";
+import { capitalized, element, fill, language, ROOT, t, time } from "./page.js";
 
 /** @typedef {{ code: string, subcode?: string, value?: string | null }} Cause */
 /** @typedef {{ cause?: Cause | null, sentence: string }} Reason */
@@ -59,6 +59,10 @@ export const CAUSES = {
   reservation_changed: ["the reservation has changed meanwhile", "その間に予約が変更されました"],
   cancelled_already: ["the reservation is cancelled already", "すでにキャンセルされています"],
   never_confirmed: ["no booking of this reservation is confirmed", "確定した予約はありません"],
+  may_be_booked: [
+    "a call may have booked this request, so cancel it again when its outcome is known",
+    "このリクエストはすでに予約されている可能性があります。結果が分かってから、もう一度キャンセルしてください",
+  ],
   booking_stands: [
     "the booking system still has this booking, so cancel it there too",
     "予約システムに予約が残っています。予約システムでもキャンセルしてください",
@@ -193,6 +197,11 @@ export const CAUSES = {
   row_several_references: ["it has several references in one place", "1 つの項目に参照番号が複数あります"],
   row_broken_reference: ["its reference is truncated or malformed", "参照番号が途中で切れています"],
 
+  // The refresh job has found this.
+  fields_differ: ["the booking differs in: {value}", "異なる項目: {value}"],
+  refresh_found_nothing: ["staff may have deleted the booking, or our token does not see it", "予約が削除されたか、このサービスのトークンでは参照できない可能性があります"],
+  cancelled_but_active: ["staff may have restored the booking", "予約システムの担当者が予約を復元した可能性があります"],
+
   // A request had no effect.
   no_connection: ["there was no connection to the booking system", "予約システムに接続できませんでした"],
   not_sent: ["the request waited too long for the booking system, and was not sent", "予約システムへの順番が回ってこなかったため、リクエストは送信されていません"],
@@ -208,6 +217,45 @@ export const CAUSES = {
   not_shown: ["a change that the booking does not show", "変更が予約に反映されていない"],
 };
 
+/**
+ * A key stores its last failure in English (`Fault` in jobs/src/booking/fault.rs). The first group is its status.
+ * @type {[RegExp, string][]}
+ */
+const FAILURES = [
+  [/^no connection(?::|$)/, "予約システムに接続できません"],
+  [/^no response in time$/, "予約システムから時間内に応答がありません"],
+  [/^the connection broke$/, "予約システムとの接続が切れました"],
+  [/^status (40[137])$/, "予約システムが認証情報を受け付けません"],
+  [/^status (\d+)$/, "予約システムがエラーを返しました"],
+  [/^the login failed with status (\d+)/, "予約システムにログインできません"],
+  [/^(?:too many requests|no turn at the gate in time)$/, "予約システムが混雑しています"],
+  [/^an open circuit breaker$/, "失敗が続いたため、呼び出しを一時停止しています"],
+];
+
+/**
+ * Says why the last call of an accepted request failed. A rare failure keeps its English words.
+ * @param {string} words
+ */
+export function describeFailure(words) {
+  const known = language === "ja" && FAILURES.find(([pattern]) => pattern.test(words));
+  if (!known) return words;
+  const status = words.match(known[0])?.[1];
+  return status ? `${known[1]}（ステータス ${status}）` : known[1];
+}
+
+/** Our own refusals have a reason that says all, and an English sentence. */
+const OWN_REASONS = ["cancelled", "deadline"];
+
+/**
+ * The reason of a refusal and its text, as far as they are known.
+ * @type {(refusal?: { reason: string | null, text: string | null }) => string[]}
+ */
+export function refusalParts(refusal) {
+  const { reason, text } = refusal ?? {};
+  if (reason && OWN_REASONS.includes(reason)) return [t(`reason_${reason}`)];
+  return [reason && reason !== "other" ? t(reason) : "", text ?? ""].filter(Boolean);
+}
+
 /** These values differ from key to key, and only the greatest matters. */
 const GROWING = ["needs_later_list", "may_still_arrive"];
 
@@ -221,6 +269,8 @@ export function explain(cause, sentence) {
   // A list that is made in this very second would still be too early.
   if (cause.code === "needs_later_list") value = time(Math.ceil(Date.parse(value) / 1000) * 1000);
   if (cause.code === "key_not_unknown") value = t(value);
+  if (cause.code === "requests_waiting") value = describeFailure(value);
+  if (cause.code === "fields_differ") value = value.split(", ").map((name) => t(`differs_${name}`)).join(", ");
   if (cause.subcode) return Object.hasOwn(CAUSES, cause.subcode) ? fill(cause.subcode, { value }, CAUSES) : sentence;
   // A name that fits several unknown outcomes keeps these released codes, and adds the references.
   const isClash = value && ["several_accounts", "several_reservations"].includes(cause.code);
@@ -274,6 +324,6 @@ export function stays(reasons) {
  * @param {{ result: string, result_code?: string | null, cause?: Cause | null }} event
  */
 export function resultOf({ result, result_code: code, cause }) {
-  if (!code || t(code) === code || (code === "unknown" && !cause)) return result;
+  if (!code || t(code) === code || (code === "unknown" && !cause && result !== code)) return result;
   return [t(code), cause && explain(cause, ""), cause?.value].filter(Boolean).join(": ");
 }

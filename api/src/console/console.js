@@ -87,11 +87,16 @@ let listedFor = ""; // what was chosen when the rows were read
 async function readKeys() {
   const filter = $("filter").elements;
   const asked = chosen();
-  const list = (state) => read(`keys?${query({ state, account: filter.account.value.trim(), older_than_s: filter.older.value, after: after.keys, limit: PAGE })}`);
-  const keys = await list(filter.state.value || "outcome_unknown");
-  const running = filter.state.value || after.keys ? [] : await list("in_progress");
+  const onlyAccepted = filter.state.value === "waits_for_system";
+  const list = (state) => read(`keys?${query({ state, only_accepted: onlyAccepted ? "true" : "", account: filter.account.value.trim(), older_than_s: filter.older.value, after: after.keys, limit: PAGE })}`);
+  // Two filters span two states. Their first page also has the keys of the second state.
+  const [state, second] = onlyAccepted ? ["in_progress", "outcome_unknown"] : filter.state.value ? [filter.state.value] : ["outcome_unknown", "in_progress"];
+  const keys = await list(state);
+  const more = second && !after.keys ? await list(second) : [];
   if (asked !== chosen()) return;
-  const stuck = running.filter((key) => key.stale_lease || ageInSeconds(key) >= SLOW_S);
+  const isStuck = (key) => key.stale_lease || key.accepted?.last_failure || ageInSeconds(key) >= SLOW_S;
+  const isListedOnce = (key) => keys.every(({ reference }) => reference !== key.reference);
+  const stuck = more.filter((key) => isListedOnce(key) && (onlyAccepted ? !key.waits_for_approval : isStuck(key)));
   showEmptiness("none", [...keys, ...stuck], asked ? "noMatch" : "none");
   showUnsettled(keys, stuck);
   listedFor = asked;
@@ -115,7 +120,7 @@ function checkbox(key) {
 }
 
 function showUnsettled(page, stuck) {
-  keepSelected(page);
+  keepSelected([...page, ...stuck]);
   showPageButtons("keys", page, "reference");
   showKeys("keys", [...page, ...stuck], { open: show, checkbox });
   showTools();
@@ -356,6 +361,9 @@ $("toggle-tools").addEventListener("click", () => {
 });
 // The filters must not close under the operator's hands when the list becomes empty.
 for (const type of ["focusin", "input"]) $("tools").addEventListener(type, () => { wantsTools = true; });
+$("attention").addEventListener("click", ({ target }) => {
+  if (target.matches(".to-waiting")) listState("waits_for_system");
+});
 $("close").addEventListener("click", () => { chooseAnew(); closeKey(); removeKeyFromAddress(); });
 $("by-list").addEventListener("input", () => $("list-preview").replaceChildren());
 $("webhooks").addEventListener("toggle", refresh);

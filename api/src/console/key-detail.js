@@ -32,7 +32,7 @@ function formatValue(name, value) {
 function stateText({ key, nothing_done: nothingDone }) {
     if (!key) return nothingDone ? "" : t("keyGone");
     const state = key.state === "released" && key.next_at ? "releasedUntilCheck" : key.state;
-    const text = t(key.waits_for_approval ? "waits_for_approval" : state);
+    const text = t(key.waits_for_approval ? "waits_for_approval" : key.accepted?.waiting ? "waits_for_system" : state);
     return key.stale_lease ? `${text} · ${t("lapsed")}` : text;
 }
 

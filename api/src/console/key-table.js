@@ -1,5 +1,6 @@
 // Draws a table of keys.
-import { ageInSeconds, refusalParts, resultBadge } from "./key.js";
+import { refusalParts } from "./causes.js";
+import { ageInSeconds, resultBadge } from "./key.js";
 import { $, duration, element, fill, group, t, time } from "./page.js";
 import { deadline } from "./timeline.js";
 import { setHidden, update } from "./update.js";
@@ -35,7 +36,7 @@ function row(key, item, { open, checkbox }) {
     const { reference, attempt, created_at: createdAt } = key;
     // Before an operator selects a key, they look for its whole reference in the booking system.
     const button = element("button", checkbox ? reference : shortened(reference), { type: "button", title: reference });
-    const remark = [refusalParts(key)[0], key.client_reference, attempt > 1 && fill("attempts", { n: attempt })].filter(Boolean).join(" · ");
+    const remark = [refusalParts(key.refusal)[0], key.client_reference, attempt > 1 && fill("attempts", { n: attempt })].filter(Boolean).join(" · ");
     const drawn = group("tr", key.state, [
         checkbox && group("td", "select", [checkbox(key)]),
         group("td", "result", [resultBadge(key)]),

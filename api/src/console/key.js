@@ -1,6 +1,15 @@
 // What a key says about its request.
-import { element, t } from "./page.js";
+import { describeFailure } from "./causes.js";
+import { element, fill, t } from "./page.js";
 
+/**
+ * @typedef {object} Accepted `AcceptedRequest` of the operator API.
+ * @property {string} at
+ * @property {string} deadline
+ * @property {boolean} waiting
+ * @property {boolean} missed_deadline
+ * @property {string} [last_failure]
+ */
 /**
  * @typedef {object} Key `Key` of the operator API.
  * @property {string} reference
@@ -19,6 +28,7 @@ import { element, t } from "./page.js";
  * @property {string} [client_reference]
  * @property {boolean} [is_order]
  * @property {boolean} [waits_for_approval]
+ * @property {Accepted} [accepted]
  * @property {boolean} [stale_lease]
  * @property {{ reason: string | null, text: string | null }} [refusal]
  * @property {string} [read_at]
@@ -30,7 +40,7 @@ const RESULT_OF_STATUS = { 200: "changed", 201: "booked", 204: "cancelled", 410:
 /** @type {Record<string, string>} The colours of badges. Any other result is grey. */
 const LOOKS = {
     booked: "done", changed: "done", refused: "refused", outcome_unknown: "warning", lapsed: "warning",
-    in_progress: "pending", waits_for_approval: "pending",
+    in_progress: "pending", waits_for_approval: "pending", waits_for_system: "pending",
 };
 
 /**
@@ -41,26 +51,32 @@ export function requestResult(key) {
     if (key.state === "completed") return RESULT_OF_STATUS[key.response_status ?? 0] ?? "completed";
     if (key.stale_lease) return "lapsed";
     if (key.waits_for_approval) return "waits_for_approval";
+    if (key.accepted?.waiting) return "waits_for_system";
     return key.state;
 }
 
 /** @param {Key} key */
 export function resultText(key) {
     const result = requestResult(key);
+    if (isWithdrawn(key)) return t("withdrawn");
+    if (key.refusal?.reason === "deadline" || key.accepted?.missed_deadline) return t("givenUp");
     return t(result === "refused" ? `refused_${key.operation}` : result);
 }
 
 /** @param {Key} key */
-export const resultBadge = (key) => element("span", resultText(key), { className: `badge ${LOOKS[requestResult(key)] ?? ""}` });
+export const isWithdrawn = (key) => key.refusal?.reason === "cancelled";
+
+/** @param {Key} key */
+export function resultBadge(key) {
+    const look = isWithdrawn(key) ? "" : LOOKS[requestResult(key)] ?? "";
+    return element("span", resultText(key), { className: `badge ${look}` });
+}
 
 /**
- * The reason of a refusal and its text, as far as they are known.
- * @type {(key: Key) => string[]}
+ * A sentence about the last failure, or nothing.
+ * @param {Accepted} [accepted]
  */
-export function refusalParts({ refusal }) {
-    const reason = refusal?.reason && refusal.reason !== "other" ? t(refusal.reason) : "";
-    return [reason, refusal?.text ?? ""].filter(Boolean);
-}
+export const lastFailure = (accepted) => (accepted?.last_failure ? fill("lastFailure", { why: describeFailure(accepted.last_failure) }) : "");
 
 /**
  * Counts from the database's clock, because the clock of this computer may be wrong.

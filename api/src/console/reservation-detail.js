@@ -1,7 +1,8 @@
 // One reservation: its values, its history, and what an operator can do with it.
-import { explain } from "./causes.js";
+import { explain, refusalParts } from "./causes.js";
 import { decide, dropDecision, DRY_RUN, valueList } from "./decision.js";
 import { READ_WITHIN_MS } from "./health.js";
+import { lastFailure } from "./key.js";
 import { $, capitalized, element, time } from "./page.js";
 import { keptFor, word, WORDS } from "./reservation-texts.js";
 import { ask, say, sayUnread } from "./session.js";
@@ -22,6 +23,7 @@ import { update } from "./update.js";
  * @property {Record<string, string> | null} metadata
  * @property {string | null} booking_id
  * @property {Record<string, unknown>} [differences]
+ * @property {string} [reason]
  */
 /**
  * @typedef {object} Step
@@ -35,6 +37,7 @@ import { update } from "./update.js";
  * @property {string} [by_account]
  * @property {string | null} key
  * @property {import("./causes.js").Cause} [cause]
+ * @property {import("./key.js").Accepted} [accepted]
  * @property {boolean} [booking_stands]
  */
 /** @typedef {{ account: string, reservation: Reservation }} Listed */
@@ -71,11 +74,18 @@ let latestReading = Promise.resolve();
 /** @type {Reservation | undefined} The reservation that the last dialog has named. A reading does not change that text. */
 let identified;
 
-/** A closed reservation counts too, because it is only hidden. */
-export const openGuests = () => [lastRead?.reservation, identified].filter((one) => one !== undefined);
+/** A closed reservation counts too, because it is only hidden. No reading would renew its status, so it has none. */
+export const openGuests = () =>
+    [lastRead?.reservation, identified].flatMap((one) => (one ? [one === shown?.reservation ? one : { ...one, status: undefined }] : []));
 
-/** @param {string} status */
-export const badge = (status) => element("span", word(status), { className: `badge ${status}` });
+/** @type {Record<string, string>} These reasons say more than their status, and nobody has refused. */
+const BADGES = { cancelled: "withdrawn", deadline: "givenUp" };
+
+/** @param {Reservation} one */
+export function badge({ status, reason = "" }) {
+    const name = BADGES[reason] ?? status;
+    return element("span", word(name), { className: `badge ${name}` });
+}
 
 /** @type {(member: string, value: unknown) => string} */
 function valueOf(member, value) {
@@ -95,15 +105,26 @@ const linesOf = (values) =>
 /** @param {Step} step */
 function why({ reason, text, cause }) {
     if (cause) return capitalized(explain(cause, text ?? ""));
-    return [reason && reason !== "other" && word(reason), text].filter(Boolean).join(": ");
+    return refusalParts({ reason, text }).join(": ");
+}
+
+/**
+ * Tells the requests apart that the API gives the same result.
+ * @param {Step} step
+ */
+function resultOf(step) {
+    if (waits && isOpen(step)) return "waiting";
+    if (step.accepted?.waiting) return "queued";
+    if (step.reason === "cancelled") return "withdrawn";
+    return step.reason === "deadline" || step.accepted?.missed_deadline ? "overdue" : step.result;
 }
 
 /** @param {Step} step */
 function historyItem(step) {
     const { at, what, result, values, by, by_account } = step;
-    const name = `${what}_${waits && isOpen(step) ? "waiting" : result}`;
+    const name = `${what}_${resultOf(step)}`;
     const title = Object.hasOwn(WORDS, name) ? word(name) : word("operatorSaid", { said: result });
-    const look = what === "operator" || ["cancel_done", "close_done"].includes(name) ? "" : result;
+    const look = what === "operator" || ["cancel_done", "close_done", "create_withdrawn", "change_withdrawn"].includes(name) ? "" : result;
     const item = element("li", undefined, { className: look });
     // The title of a refresh says all that its reason does.
     const lines = [...linesOf(values ?? {}), result !== "refresh" && why(step)];
@@ -116,6 +137,32 @@ function historyItem(step) {
         footer,
     );
     return item;
+}
+
+/** @param {Step[]} history */
+const hasClosedOrder = (history) => history.some(({ what }) => what === "close");
+
+/**
+ * Says of an accepted request that waits, or was given up, when and why.
+ * @type {(step: Step, accepted: import("./key.js").Accepted) => string}
+ */
+function describeAccepted({ what }, accepted) {
+    const times = { at: time(accepted.at), deadline: time(accepted.deadline) };
+    const names = accepted.waiting
+        ? [what === "create" ? "is_waiting" : "change_is_waiting"]
+        : [accepted.missed_deadline ? "missedDeadline" : "is_given_up", "shopMayResend"];
+    return [...names.map((name) => word(name, times)), lastFailure(accepted)].filter(Boolean).join(" ");
+}
+
+/**
+ * Whether to offer the cancellation. Its preview has the server's last word.
+ * @param {Detail} detail
+ */
+function mayCancel({ reservation: { status }, history }) {
+    const open = history.find(isOpen);
+    if (waits || open?.accepted?.waiting) return true;
+    if (status === "confirmed") return !open;
+    return !hasClosedOrder(history) && (status === "released" || (status === "pending" && openKey?.is_order === true));
 }
 
 /**
@@ -131,12 +178,14 @@ function notice({ reservation: { status, client_reference }, history }) {
     }
     const link = element("a", word("showKey"), { href: `./#${open.key}` });
     if (waits) return [word(open.what === "create" ? "create_waits" : "change_waits"), " ", link];
+    if (open.what === "create" && hasClosedOrder(history)) return [word("is_closed"), " ", link];
+    if (open.accepted && (open.accepted.waiting || status === "released")) return [describeAccepted(open, open.accepted), " ", link];
     const isUnknown = openKey?.state === "outcome_unknown";
     const blocks = isUnknown && open.what === "change";
     const texts = [open.what === "create" ? `is_${status}` : blocks ? "changeBlocks" : "is_changing"];
     if (isUnknown && !openKey?.next_at) texts.push("personActs");
     else if (openKey) texts.push(blocks ? "changeMayFail" : "serviceActs");
-    if (status === "pending" && client_reference) texts.push("shopCancels");
+    if (status === "pending" && client_reference && !openKey?.is_order) texts.push("shopCancels");
     const text = texts.map((name) => word(name)).join(" ");
     return [text, " ", link];
 }
@@ -213,7 +262,7 @@ export function drawDetail() {
     if (!shown) return;
     const { account, reservation: one, history } = shown;
     $("name").textContent = one.reserved_by;
-    $("status").replaceChildren(badge(one.status));
+    $("status").replaceChildren(badge(one));
     $("notice").replaceChildren(...notice(shown), ...differenceLines(one));
     const { item_code, quantity, starts_at, ends_at, note, client_reference, booking_id, id } = one;
     const { email, phone } = one.contact ?? {};
@@ -232,9 +281,9 @@ export function drawDetail() {
     $("metadata").replaceChildren(
         ...pairs.flatMap(([dt, dd]) => [element("dt", dt), element("dd", dd)]),
     );
-    $("actions").hidden = !waits && (one.status !== "confirmed" || history.some(isOpen));
+    $("actions").hidden = !mayCancel(shown);
     for (const button of $("actions").querySelectorAll("button")) button.disabled = busy.has(id);
-    for (const id of ["ticket", "ask"]) $(id).hidden = waits || shown.without_lookups === true;
+    for (const id of ["ticket", "ask"]) $(id).hidden = !isSettled(shown) || shown.without_lookups === true;
     $("answer").replaceChildren(
         ...(answer ? answerLines(answer, one) : []),
         ...(booking ? ticketLines(booking.details) : []),
@@ -247,8 +296,17 @@ export function drawDetail() {
 /** @param {Step} step */
 const isOpen = ({ result }) => result === "pending";
 
+/**
+ * Whether it is booked, and no request is open.
+ * @param {Detail} detail
+ */
+const isSettled = ({ reservation, history }) => reservation.status === "confirmed" && !history.some(isOpen);
+
 /** Ends when this reading or a later one has drawn, so no button is freed beside older values. */
 const read = () => (latestReading = readAndDraw());
+
+/** Reads the open reservation again, if there is one. */
+export const readDetail = () => wanted && read();
 
 /** What cannot be read is not shown, because it may be outdated. The page then tries again. */
 async function readAndDraw() {
@@ -393,26 +451,30 @@ const describeCancelled = ({ state }) => [word(`now_${state}`), state === "cance
  */
 function endPendingMessage(detail) {
     if (!$("message").textContent?.startsWith(word("now_pending"))) return;
-    say(detail?.reservation.status === "cancelled" ? word("now_cancelled") : "", true);
+    const { status, reason } = detail?.reservation ?? {};
+    say([status, reason].includes("cancelled") ? word("now_cancelled") : "", true);
 }
 
 /** @param {Detail} detail */
-function cancel({ version, reservation: one }) {
+function cancel(detail) {
+    const { version, reservation: one, history } = detail;
+    const hasWaitingChange = history.some(({ what, accepted }) => what === "change" && accepted?.waiting);
     decide({
         title: word("askCancel"),
         subject: [identify(one)],
-        lines: [word("forGood")],
+        lines: [word("forGood"), ...(hasWaitingChange ? [word("withdrawsChange")] : [])],
         asksReason: true,
-        option: waits ? undefined : { label: word("hereOnly"), help: word("hereOnlyHelp") },
+        option: isSettled(detail) ? { label: word("hereOnly"), help: word("hereOnlyHelp") } : undefined,
         action: word("cancelNow"),
         leave: word("keepIt"),
         isDangerous: true,
         async check(signal, here_only) {
-            // The version makes sure that the reservation is still as it was seen. One that waits has none.
+            // The version makes sure that the reservation is still as it was seen. One that is not booked has none.
             const body = { here_only, version: version ?? 0 };
-            await ask(pathOf(one, "cancel"), { ...body, ...DRY_RUN }, signal);
+            const trial = await ask(pathOf(one, "cancel"), { ...body, ...DRY_RUN }, signal);
             const action = word(here_only ? "hereOnly" : "cancelNow");
-            return { action, send: (reason) => act(one, "cancel", { ...body, reason }, { describe: describeCancelled }) };
+            const lines = trial.closes_order ? [word("closesOrder")] : [];
+            return { action, lines, send: (reason) => act(one, "cancel", { ...body, reason }, { describe: describeCancelled }) };
         },
     });
 }

@@ -47,7 +47,7 @@ function cell({ account, reservation: one }, column) {
         case "contact":
             return [one.contact?.email ?? "", ...small(one.contact?.phone)];
         case "status":
-            return [badge(one.status)];
+            return [badge(one)];
         case "account":
             return [account];
         case "note":

@@ -33,8 +33,8 @@ export const WORDS = {
     ],
     aWhile: ["a limited time", "一定の期間"],
     closedIn: [
-        "The shop ({accounts}) has closed this order, so it will not be booked again. A reservation that is still confirmed is not cancelled.",
-        "ショップ（{accounts}）がこの注文を取り下げたため、再び予約されることはありません。「確定」のままの予約は、キャンセルされていません。",
+        "This order of the shop ({accounts}) is closed, so it will not be booked again. A reservation that is still confirmed is not cancelled.",
+        "ショップ（{accounts}）のこの注文は取り下げられているため、再び予約されることはありません。「確定」のままの予約は、キャンセルされていません。",
     ],
     arrivals: ["Arrivals on {day}", "{day} の予約"],
     toArrivals: ["Show arrivals", "日別の予約を表示"],
@@ -92,6 +92,27 @@ export const WORDS = {
         "The booking system had no such booking. The shop may still send the request again, so ask it before you book by hand.",
         "予約システムにこの予約はありませんでした。ショップが再送する可能性があるため、手動で予約する前にショップに確認してください。",
     ],
+    is_waiting: [
+        "This is not booked yet. It has waited for the booking system since {at}, and is given up on {deadline}. Do not book it by hand, unless you cancel it here first.",
+        "まだ予約されていません。{at} から予約システムへの送信を待っており、{deadline} に打ち切られます。手動で予約する場合は、先にここでキャンセルしてください。",
+    ],
+    change_is_waiting: [
+        "A change has waited for the booking system since {at}, and is given up on {deadline}. These are the values before it.",
+        "変更が {at} から予約システムへの送信を待っており、{deadline} に打ち切られます。表示しているのは、変更前の内容です。",
+    ],
+    missedDeadline: [
+        "This was given up, because it was not booked by its deadline, {deadline}.",
+        "期限の {deadline} までに予約できなかったため、打ち切られました。",
+    ],
+    is_given_up: ["This was given up, and no booking is known.", "打ち切られました。予約は確認されていません。"],
+    shopMayResend: [
+        "The shop may still send it again, so ask the shop before you book by hand.",
+        "ショップが再送する可能性があるため、手動で予約する前にショップに確認してください。",
+    ],
+    is_closed: [
+        "The order is closed. If an earlier call has booked it, the service cancels that booking.",
+        "注文は取り下げられています。それまでの呼び出しで予約が入っていた場合は、サービスがキャンセルします。",
+    ],
     is_pending: [
         "We do not know yet whether this was booked. Do not book it again.",
         "予約されたかどうか、まだ分かりません。予約し直さないでください。",
@@ -137,6 +158,12 @@ export const WORDS = {
     create_released: ["Requested, but not booked", "リクエストされましたが、予約されていません"],
     create_waiting: ["Requested; it waits for approval", "予約をリクエストしました（承認待ち）"],
     create_pending: ["Requested; the outcome is open", "予約をリクエストしました（結果待ち）"],
+    create_queued: ["Handed over; it waits for the booking system", "予約を受け付けました（送信待ち）"],
+    create_withdrawn: ["Requested, but cancelled in time", "リクエストされましたが、予約の前にキャンセルされました"],
+    create_overdue: ["Handed over, but given up", "受け付けましたが、打ち切られました"],
+    change_queued: ["A change waits for the booking system", "変更を受け付けました（送信待ち）"],
+    change_withdrawn: ["A change was withdrawn", "変更は取り下げられました"],
+    change_overdue: ["A change was given up", "変更は打ち切られました"],
     change_done: ["Changed", "変更しました"],
     change_refused: ["A change was refused", "変更が拒否されました"],
     change_released: ["A change was not made", "変更は行われませんでした"],
@@ -152,7 +179,7 @@ export const WORDS = {
         "A change was requested; its outcome is erased",
         "変更のリクエスト（結果は消去済み）",
     ],
-    close_done: ["The shop asked to cancel the order", "ショップが注文のキャンセルを依頼しました"],
+    close_done: ["The order was closed, to cancel it", "注文が取り下げられました"],
     cancel_failed: ["The cancellation failed", "キャンセルできませんでした"],
     bookingStands: ["The booking may still be active.", "予約が残っている可能性があります。"],
     is_not_cancelled: [
@@ -250,6 +277,14 @@ export const WORDS = {
     cancelIt: ["Cancel…", "キャンセル…"],
     askCancel: ["Cancel this reservation?", "この予約をキャンセルしますか？"],
     forGood: ["This cannot be undone.", "元に戻すことはできません。"],
+    closesOrder: [
+        "This closes the order permanently: the shop can never book its number again, and every other request with that number is cancelled too.",
+        "この注文は恒久的に取り下げられます。ショップは同じ注文番号で二度と予約できず、この注文番号のほかのリクエストもキャンセルされます。",
+    ],
+    withdrawsChange: [
+        "The waiting change is withdrawn, even if the cancellation then fails.",
+        "送信待ちの変更は取り下げられます。その後キャンセルに失敗しても、変更は送信されません。",
+    ],
     hereOnly: ["Cancel here only", "このシステムの記録だけをキャンセル"],
     hereOnlyHelp: [
         "Use this only if you know that the booking is gone. Nothing is cancelled in the booking system.",

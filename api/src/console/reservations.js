@@ -5,10 +5,10 @@
 // entry has the search or the day, so *Back* and *Reload* show them again.
 import { $, element, saved } from "./page.js";
 import { saveCsv } from "./reservation-csv.js";
-import { drawDetail, openGuests, showDetail } from "./reservation-detail.js";
+import { drawDetail, openGuests, readDetail, showDetail } from "./reservation-detail.js";
 import { drawList, markOpenRow, rowOf } from "./reservation-list.js";
 import { readRetention, word, WORDS } from "./reservation-texts.js";
-import { ask, query, say, sayUnread, sayWhyCleared, showSignedIn, start } from "./session.js";
+import { ask, BATCH, checkReservations, idsWithNames, query, say, sayUnread, sayWhyCleared, showSignedIn, start } from "./session.js";
 
 /** @typedef {import("./reservation-list.js").List} List */
 /**
@@ -38,17 +38,38 @@ let reading = new AbortController();
  */
 let place = { id: "", top: 0 };
 
+/** @type {string[]} The ids of all that the search has found. It may be the name or the address of one of them. */
+let matched = [];
+/** A page that is being cleared must not mark an entry as that of the next session. */
+const signedOutAt = saved("signedOutAt");
+
 /** The state of a history entry. */
-const entry = (top = scrollY) => ({ view, top, signedOutAt: saved("signedOutAt") });
+const entry = (top = scrollY) => ({ view, matched, top, signedOutAt });
+
+let recalls = 0;
+
+/**
+ * Removes the search from the history entry if one of its guests was erased since. The page's own
+ * check sees only the guests that it shows. Returns false if the browser has left the entry meanwhile.
+ */
+async function forgetErasedSearch() {
+    const [state, asked] = [history.state, (recalls += 1)];
+    if (!state?.matched?.length || state.view.text === view.text) return true;
+    // An outage must not lose the search. The entry keeps its ids for the next time.
+    const erased = await checkReservations(state.matched).catch(() => undefined);
+    if (asked !== recalls) return false;
+    if (erased?.ids.length) history.replaceState({ ...state, view: { ...state.view, text: "" }, matched: [] }, "");
+    return true;
+}
 
 /**
  * Takes the view of the history entry, and returns how far it was scrolled. The list stays if the
  * entry comes from a link, or from a clerk who has signed out since. That clerk's guest is closed.
  */
 function recall() {
-    const isOurs = history.state?.signedOutAt === saved("signedOutAt");
+    const isOurs = history.state?.signedOutAt === signedOutAt;
     const state = isOurs ? history.state : entry(0);
-    view = state.view;
+    [view, matched] = [state.view, state.matched ?? []];
     history.replaceState(state, "", history.state && !isOurs ? location.pathname : null);
     fillFields();
     say("");
@@ -114,6 +135,10 @@ function showList(found) {
     list = found;
     drawList(list);
     const seen = listed();
+    if (view.text) {
+        matched = [...new Set([...matched, ...idsWithNames(seen.map(({ reservation }) => reservation))])].slice(-BATCH);
+        history.replaceState(entry(history.state?.top), "");
+    }
     offer("items", seen.map(({ reservation }) => reservation.item_code));
     offer("accounts", seen.map(({ account }) => account));
 }
@@ -189,6 +214,7 @@ async function openLink(rowsRead) {
 
 /** @param {string} id Of the reservation to open, or nothing. */
 function go(id) {
+    recalls += 1;
     history.pushState(entry(), "", id ? `#${id}` : location.pathname);
     return openLink();
 }
@@ -200,6 +226,7 @@ async function search(typed) {
         { ...view, text: isToken ? "" : typed },
         { id: "", top: 0 },
     ];
+    matched = [];
     fillFields();
     say(isToken ? word("tokenInSearch") : "");
     go("");
@@ -257,7 +284,8 @@ $("close").addEventListener("click", () => {
     go("");
 });
 
-addEventListener("popstate", () => {
+addEventListener("popstate", async () => {
+    if (!(await forgetErasedSearch())) return undefined;
     const before = JSON.stringify(view);
     const top = recall();
     if (JSON.stringify(view) === before) return openLink();
@@ -270,6 +298,7 @@ history.scrollRestoration = "manual";
 addEventListener("scrollend", () => history.replaceState(entry(), ""));
 
 async function begin() {
+    await forgetErasedSearch();
     const top = recall();
     await Promise.all([readList(), readRetention()]);
     if (!$("login").hidden) return;
@@ -283,5 +312,7 @@ start(WORDS, {
     signedIn: begin,
     translated: () => [say(""), drawList(list), drawDetail()],
     guests: () => [...listed().map(({ reservation }) => reservation), ...openGuests()],
+    // A search that is under way shows the new status anyway, and may take longer than the next check.
+    outdated: () => [$("list").ariaBusy !== "true" && readList(), readDetail()],
 });
 begin();

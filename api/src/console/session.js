@@ -133,24 +133,38 @@ export const BATCH = 500;
 const CHECK_EVERY_MS = 10_000;
 const ERASED_NAME = "(erased)";
 
-/** @typedef {{ id: string, reserved_by?: unknown }} Guest A reservation, as the page shows it. */
+/** @typedef {{ id: string, reserved_by?: unknown, status?: string }} Guest A reservation, as the page shows it. */
+
+/** @param {Guest[]} guests */
+export const idsWithNames = (guests) => guests.filter(({ reserved_by }) => reserved_by !== ERASED_NAME).map(({ id }) => id);
+
+/**
+ * Asks which of at most `BATCH` reservations are erased, and which are not booked.
+ * @type {(ids: string[]) => Promise<{ ids: string[], unbooked?: Record<string, string> }>}
+ */
+export const checkReservations = (ids) => ask("erased", { ids }, AbortSignal.timeout(READ_WITHIN_MS));
 
 /**
  * Clears a page that nobody touches, once its token is revoked or one of its guests is erased. A refusal of the token
- * does so in `ask`, so the check also asks if there is no guest.
- * @param {Guest[]} guests
+ * does so in `ask`, so the check also asks if there is no guest. Calls `outdated` if a pending or released reservation has
+ * got another status.
+ * @type {(guests: Guest[], outdated?: () => unknown) => Promise<void>}
  */
-async function clearIfForbidden(guests) {
+async function checkGuests(guests, outdated) {
     if (!hasData) return;
-    const ids = guests.filter(({ reserved_by }) => reserved_by !== ERASED_NAME).map(({ id }) => id);
+    const ids = idsWithNames(guests);
+    /** @type {Record<string, string>} */
+    const statuses = {};
     do {
-        const erased = await ask("erased", { ids: ids.splice(0, BATCH) }, AbortSignal.timeout(READ_WITHIN_MS));
+        const erased = await checkReservations(ids.splice(0, BATCH));
+        Object.assign(statuses, erased.unbooked);
         // The operator must first get the result of an action. The next check clears the page.
         if (erased.ids.length > 0 && writesUnderWay === 0) {
             save("clearedBecause", "guestErased");
             return clearPage();
         }
     } while (ids.length > 0);
+    if (guests.some(({ id, status = "" }) => ["pending", "released"].includes(status) && status !== statuses[id])) outdated?.();
 }
 
 /** Explains a reload that the operator has not asked for. */
@@ -177,11 +191,11 @@ function translate(texts) {
  * Fills in the texts of the page, and lets its sign-in and its language button work. `guests` returns those that the page
  * shows and does not read again by itself.
  * @param {Record<string, string[]>} texts
- * @param {{ signedIn: () => void, translated: () => void, guests: () => Guest[] }} page
+ * @param {{ signedIn: () => void, translated: () => void, guests: () => Guest[], outdated?: () => unknown }} page
  */
-export function start(texts, { signedIn, translated, guests }) {
+export function start(texts, { signedIn, translated, guests, outdated }) {
     // The page's own readings report an outage.
-    const check = () => clearIfForbidden(guests()).catch(() => {});
+    const check = () => checkGuests(guests(), outdated).catch(() => {});
     setInterval(check, CHECK_EVERY_MS);
     // A browser may stop the timers of a hidden tab.
     document.addEventListener("visibilitychange", () => document.hidden || check());
@@ -192,9 +206,10 @@ export function start(texts, { signedIn, translated, guests }) {
         clearPage(location.pathname);
     });
     $("language").after(signOut);
-    // *Back* may bring a page from the browser's cache, with the token of before.
+    // *Back* may bring a page from the browser's cache, with the token or the search of before.
+    const signedOutAt = saved("signedOutAt");
     addEventListener("pageshow", ({ persisted }) => {
-        if (persisted && token !== saved("token")) location.reload();
+        if (persisted && (token !== saved("token") || signedOutAt !== saved("signedOutAt"))) location.reload();
     });
     translate(texts);
     const login = /** @type {HTMLFormElement} */ ($("login"));

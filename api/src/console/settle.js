@@ -4,7 +4,7 @@ import { explain, explainWarning, stays } from "./causes.js";
 import { decide, valueList } from "./decision.js";
 import { keyList, listReading, rowOfProposal } from "./list-preview.js";
 import { $, element, fill, t, time } from "./page.js";
-import { bookingValues, comparison, wording } from "./question.js";
+import { bookingValues, comparison, CREATION, wording } from "./question.js";
 import { ask, BATCH, NoResponse, query, say } from "./session.js";
 
 /** @typedef {import("./causes.js").Warning} Warning */
@@ -24,6 +24,12 @@ import { ask, BATCH, NoResponse, query, say } from "./session.js";
 
 /** @param {Finding} finding */
 const answerOf = (finding) => (finding.booking_id ? "yes" : "no");
+
+/**
+ * The service would otherwise send this request again, and its caller may never ask.
+ * @type {(key: Key, finding?: Finding) => boolean}
+ */
+const givesUp = (key, finding) => Boolean(key.accepted && key.operation === CREATION && finding?.not_booked);
 
 /**
  * Settles the open key, or lets the release job look it up again. The preview names the key as the
@@ -52,7 +58,7 @@ export function settleOne(detail, finding, reason, report) {
     const texts = looksAgain ? { title: t("askLook"), subject: [values], action: t("lookAgain") } : {
         title: wording(operation, "question"),
         subject: [values, ...comparison(detail), chosen],
-        lines: [wording(operation, `${answer}Confirm`, { id: finding.booking_id ?? "" })],
+        lines: [wording(operation, `${answer}Confirm`, { id: finding.booking_id ?? "" }), ...(givesUp(detail.key, finding) ? [t("givesUp")] : [])],
         action: wording(operation, `${answer}Action`),
     };
     decide({
@@ -120,6 +126,8 @@ const withCount = (action, rows) => fill("forKeys", { action, n: changing(rows).
 function previewOf(rows, action, reason, sent) {
     const lines = summarize(rows, "Count");
     if (changing(rows).length === 0) return { lines, action };
+    const givenUp = rows.filter(({ key, finding }) => givesUp(key, finding)).length;
+    if (givenUp > 0) lines.push(fill("givesUpMany", { n: givenUp }));
     async function send() {
         const references = changing(rows).map(({ key }) => key.reference);
         const done = await postRows(rows, reason, false).finally(() => sent(references));

@@ -12,7 +12,10 @@ const STALE_TOO_LONG_S = 30;
 export function showSummary(summary, list) {
     /** @type {Record<string, number>} */
     const oldest = { lapsed: summary.oldest_lapsed_s, outcome_unknown: summary.oldest_unknown_s };
-    const names = ["in_progress", "lapsed", "outcome_unknown", "released"];
+    // The server counts the waiting requests as in progress too, in another statement.
+    const { waiting, in_progress: inProgress } = summary;
+    if (waiting > 0) summary = { ...summary, waits_for_system: waiting, in_progress: Math.max(0, inProgress - waiting) };
+    const names = ["in_progress", ...(waiting > 0 ? ["waits_for_system"] : []), "lapsed", "outcome_unknown", "released"];
     const alarming = names.filter((name) => summary[name] > 0 && (name === "outcome_unknown" || oldest[name] > STALE_TOO_LONG_S));
     update($("states"), names.map((name) => {
         const isNeverDue = name === "released" && summary.without_lookups;
@@ -23,7 +26,9 @@ export function showSummary(summary, list) {
             element("small", oldest[name] == null ? t(`then_${label}`) : `${t("oldest")}: ${duration(oldest[name])}`),
         ]);
         button.onclick = () => list(name === "lapsed" ? "in_progress" : name);
-        return group("li", alarming.includes(name) ? "bad" : summary[name] > 0 ? "busy" : "", [button]);
+        const tile = group("li", alarming.includes(name) ? "bad" : summary[name] > 0 ? "busy" : "", [button]);
+        tile.dataset.id = name;
+        return tile;
     }));
     update($("advice"), alarming.map((name) => element("li", t(`fix_${name}`))));
 }

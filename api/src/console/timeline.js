@@ -1,6 +1,6 @@
 // Draws the life of a key. Every step comes from the key or its call log, so a step without a stored time shows none.
-import { resultOf } from "./causes.js";
-import { refusalParts, requestResult, resultText, secondsUntil } from "./key.js";
+import { refusalParts, resultOf } from "./causes.js";
+import { isWithdrawn, lastFailure, requestResult, resultText, secondsUntil } from "./key.js";
 import { capitalized, duration, element, fill, language, t, time } from "./page.js";
 import { CANCELLATION, CREATION } from "./question.js";
 
@@ -16,13 +16,14 @@ import { CANCELLATION, CREATION } from "./question.js";
  * @property {number | null} duration_ms
  * @property {string} by
  */
-/** @typedef {{ title: string, at?: string, lines: string[], look?: "good" | "bad" | "open" }} Step */
+/** @typedef {{ title: string, at?: string, lines: string[], look?: "good" | "bad" | "open", results?: string }} Step `results` compares attempts. */
 
 /** @type {Record<string, string[]>} */
 const STEPS = {
     claim: ["Key claimed", "キーを確保"],
     claimed: ["The key was stored before any call, with a lease: a lock that expires.", "予約システムを呼び出す前に、リース（期限付きのロック）を付けてキーを保存しました。"],
     attempt: ["Attempt {n}", "試行 {n}"],
+    repeated: ["{n} more attempts with the same results", "同じ結果の試行がほかに {n} 回"],
     interrupted: ["Attempt {n} was interrupted", "試行 {n} が中断"],
     unfinished: ["Attempt {n} is running or was interrupted", "試行 {n} は実行中または中断"],
     mayHaveCalled: ["Its end was not logged. It may have called the booking system.", "終了の記録がありません。予約システムを呼び出した可能性があります。"],
@@ -50,6 +51,10 @@ const STEPS = {
     leaseOver: ["Lease has ended", "リース終了"],
     leaseStale: ["Stale lease for {since}", "リース切れから {since}"],
     leaseNote: ["A live worker renews its lease. Once it has ended, a retry or the release job takes over.", "動作中のワーカーはリースを延長します。リースが切れると、再送か解放ジョブが引き継ぎます。"],
+    waiting: ["Is given up in {left}", "打ち切りまで {left}"],
+    waitingOver: ["Its deadline has passed", "期限を過ぎています"],
+    waitingNote: ["The service keeps trying until its deadline.", "期限まで、サービスが再試行を続けます。"],
+    missedDeadline: ["Its deadline was {at}.", "期限は {at} でした。"],
     check: ["Next check in {left}", "次の確認まで {left}"],
     checkOver: ["Next check is due", "次の確認待ち"],
     checkNote: ["The release job asks the booking system again.", "解放ジョブが予約システムに再度問い合わせます。"],
@@ -100,13 +105,14 @@ function operatorLine(line) {
 const isCallersKey = (key) => (key.operation === CREATION ? !key.is_order : key.operation !== CANCELLATION);
 
 /**
- * The end of the lease, the next check or the expiry, if the key has one.
+ * The end of the lease, the deadline, the next check or the expiry, if the key has one.
  * @type {(key: Key) => Step | undefined}
  */
 export function deadline(key) {
-    const at = key.next_at ?? key.expires_at;
+    const waits = requestResult(key) === "waits_for_system";
+    const at = waits ? key.accepted?.deadline : key.next_at ?? key.expires_at;
     if (!at) return undefined;
-    const kind = key.state === "in_progress" ? "lease" : key.next_at ? "check" : "expiry";
+    const kind = waits ? "waiting" : key.state === "in_progress" ? "lease" : key.next_at ? "check" : "expiry";
     const seconds = Math.ceil(secondsUntil(key, at));
     const over = key.stale_lease ? text("leaseStale", { since: duration(-seconds) }) : text(`${kind}Over`);
     const title = seconds > 0 ? text(kind, { left: duration(seconds) }) : over;
@@ -163,10 +169,37 @@ function loggedSteps(history) {
             if (steps.at(-1)?.title !== title) steps.push({ title, at: startOf(history, n), lines: [] });
             const step = steps[steps.length - 1];
             step.lines.push(...logLines(entry));
+            step.results = `${step.results ?? ""}${entry.what} ${entry.result} ${entry.status}\n`;
             if (code === "unknown") step.look = "bad";
         }
     }
     return steps;
+}
+
+/** So many steps at each end of the call log are always shown. */
+const KEPT_STEPS = 3;
+
+/**
+ * An outage repeats an attempt hundreds of times. Each run of attempts that show nothing new becomes a count.
+ * @param {Step[]} steps
+ */
+function withoutRepetitions(steps) {
+    /** @type {(step: Step, at: number) => boolean} */
+    const isRepetition = ({ results }, at) => at >= KEPT_STEPS && at < steps.length - KEPT_STEPS
+        && results !== undefined && steps.findIndex((step) => step.results === results) < at;
+    /** @type {Step[]} */
+    const shown = [];
+    /** @type {Step[]} */
+    let run = [];
+    for (const [at, step] of steps.entries()) {
+        if (isRepetition(step, at)) {
+            run.push(step);
+        } else {
+            shown.push(...(run.length > 1 ? [{ title: text("repeated", { n: run.length }), lines: [] }] : run), step);
+            run = [];
+        }
+    }
+    return shown;
 }
 
 /**
@@ -187,17 +220,21 @@ function outcome(key, hasReservation) {
     switch (key.state) {
         case "completed": {
             const result = requestResult(key);
-            const lines = [refusalParts(key).join(": "), result === "erased" && text("erased"), retryNote(key, isExpired, hasReservation)];
-            const look = result === "refused" ? "bad" : status && status < 300 ? "good" : undefined;
+            const lines = [refusalParts(key.refusal).join(": "), result === "erased" && text("erased"), retryNote(key, isExpired, hasReservation)];
+            const look = result === "refused" && !isWithdrawn(key) ? "bad" : status && status < 300 ? "good" : undefined;
             return { title, at: key.completed_at, lines: lines.flatMap((line) => line || []), look };
         }
-        case "released":
-            return { title, lines: isExpired ? [] : [text(key.operation === CREATION ? "mayRetry" : "noEffect")] };
+        case "released": {
+            const { accepted } = key;
+            const why = accepted?.missed_deadline ? [text("missedDeadline", { at: time(accepted.deadline) }), lastFailure(accepted)] : [];
+            const next = isExpired ? "" : text(key.operation === CREATION ? "mayRetry" : "noEffect");
+            return { title, lines: [...why, next].filter(Boolean) };
+        }
         case "outcome_unknown":
             if (key.waits_for_approval) return { title, lines: [] };
             return { title, lines: key.next_at ? [] : [text("needsPerson")], look: "bad" };
         default:
-            return undefined;
+            return requestResult(key) === "waits_for_system" ? { title, lines: [lastFailure(key.accepted)].filter(Boolean) } : undefined;
     }
 }
 
@@ -209,7 +246,7 @@ export function timeline({ key, history, reservation_status: reservationStatus }
     /** @type {(Step | null | undefined)[]} */
     const steps = [
         key && { title: text("claim"), at: key.created_at, lines: [text("claimed")] },
-        ...loggedSteps(history),
+        ...withoutRepetitions(loggedSteps(history)),
         key && outcome(key, Boolean(reservationStatus)),
         key && deadline(key),
     ];

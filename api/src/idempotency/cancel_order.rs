@@ -9,7 +9,7 @@ use entity::lifecycle::{OrderCheck, OrderId};
 use entity::tables::reservation::Reservation;
 use futures_util::future::join_all;
 use jobs::engine::cancel::{CancelKey, parse_cancellation_refusal};
-use jobs::engine::closed_order::{CancellationProgress, OrderRemainder};
+use jobs::engine::closed_order::{CancellationProgress, FIRST_CHECK_DELAY_MS, OrderRemainder};
 use jobs::engine::representation;
 
 use super::keyed::KeyedRequest;
@@ -18,10 +18,6 @@ use super::response::{KeyedResponse, ResponseContent};
 use super::{approval, unheard_refusal};
 use crate::problem::{Code, Problem};
 use crate::state::Service;
-
-/// The release job waits this long before its first check of the order, so that this request can
-/// finish first.
-const FIRST_CHECK_DELAY_MS: i64 = 2000;
 
 /// Closes the order and cancels its bookings. Responds with 204 once no booking is active and
 /// no request can make one.

@@ -53,7 +53,8 @@ const RESPONSES_BY_OPERATION: &[(&str, &[ResponseRow])] = &[
             (
                 202,
                 "Still in progress. `Prefer` asked for this early response; it shows the pending \
-                 reservation.",
+                 reservation. Read `Location` until `status` is no longer `pending`. A resend \
+                 restarts a request that was given up, with a new deadline.",
             ),
             (
                 409,
@@ -86,7 +87,8 @@ const RESPONSES_BY_OPERATION: &[(&str, &[ResponseRow])] = &[
             (
                 202,
                 "Still in progress. `Prefer` asked for this early response; it shows the pending \
-                 reservation. Send the order again.",
+                 reservation. Read `Location` until `status` is no longer `pending`. A resend \
+                 restarts an order that was given up, with a new deadline.",
             ),
             (
                 409,
@@ -394,7 +396,11 @@ fn headers(
         (
             "Retry-After",
             "integer",
-            "Number of seconds to wait before sending the same request again.",
+            if status == 202 {
+                "Number of seconds to wait before asking for the result."
+            } else {
+                "Number of seconds to wait before sending the same request again."
+            },
             matches!(status, 202 | 408 | 409 | 429 | 500 | 502 | 503),
         ),
         (

@@ -15,10 +15,11 @@ const TEXTS = {
     sameKey: 'Wait a moment, and send it again unchanged.',
     ask: 'It may have taken effect, so make no new key. Send it again later, or ask the operator.',
     sameTab: ' Stay in this tab, because no other one has this request.',
+    accepted: 'Accepted. Read the outcome with GET /reservations/{id}.',
     fromGateway: '{status} from a gateway',
     replay: 'a replay of the stored response',
     noReplay: 'not a replay',
-    keptField: 'This form kept its {field} for a retry, so it may name an earlier reservation. Check that before a new request.',
+    keptField: 'This form kept its id for a retry, so it may name an earlier reservation. Check that before a new request.',
     namesEarlier: 'A creation has no final response yet. This form names another reservation, not that one.',
     restored: 'This form has a request from before the reload. It may have taken effect, so send it again unchanged.',
   },
@@ -28,10 +29,11 @@ const TEXTS = {
     sameKey: '少し待ってから、内容を変えずに再送してください。',
     ask: '反映されている可能性があるため、新しいキーは作らないでください。時間をおいて再送するか、運用担当者に問い合わせてください。',
     sameTab: 'ほかのタブには引き継がれないため、このタブで操作してください。',
+    accepted: '受け付けました。結果は GET /reservations/{id} で確認してください。',
     fromGateway: 'ゲートウェイからの {status}',
     replay: '保存済みのレスポンス',
     noReplay: '新しいレスポンス',
-    keptField: 'このフォームは再送に備えて {field} を残したため、以前の予約を指している可能性があります。新しいリクエストを送る前に確認してください。',
+    keptField: 'このフォームは再送に備えて id を残したため、以前の予約を指している可能性があります。新しいリクエストを送る前に確認してください。',
     namesEarlier: '結果が確定していない予約リクエストがあります。このフォームが指しているのは、それとは別の予約です。',
     restored: '再読み込みの前に送ったリクエストを復元しました。反映されている可能性があるため、内容を変えずに再送してください。',
   },
@@ -67,29 +69,22 @@ function interceptors({ pathName, method, requestInterceptor }) {
   };
 }
 
-// The field that says which reservation an operation is about, if it has one.
-function reservationField(path) {
-  if (path === '/reservations/cancel') return BODY;
-  return path.includes('{id}') ? 'id' : undefined;
-}
-
 // Writes the prefilled values of one operation into the store of Swagger UI.
-function fillIn({ pathMethod, parameters, specSelectors, specActions, oas3Selectors, oas3Actions }) {
+function fillIn({ pathMethod, parameters, specSelectors, specActions }) {
   const form = formOf(...pathMethod);
   for (const parameter of parameters) {
     const value = prefillOf(form, parameter.get('name'));
     const shown = specSelectors.parameterWithMetaByIdentity(pathMethod, parameter).get('value') ?? '';
     if (value !== undefined && value !== shown) specActions.changeParamByIdentity(pathMethod, parameter, value || null);
   }
-  const value = reservationField(pathMethod[0]) === BODY && prefillOf(form, BODY);
-  if (value && value !== oas3Selectors.requestBodyValue(...pathMethod)) oas3Actions.setRequestBodyValue({ value, pathMethod });
 }
 
 // What the user must know about the prefilled values before Execute.
-function remarkOn(form, field) {
+function remarkOn(form, path) {
   if (form.isRestored) return TEXTS.restored;
-  if (form.skipped.has(field) && !(field in form.edited)) return TEXTS.keptField.replace('{field}', field);
-  return field && namesEarlier(form, field) ? TEXTS.namesEarlier : '';
+  if (!path.includes('{id}')) return '';
+  if (form.skipped.has('id') && !('id' in form.edited)) return TEXTS.keptField;
+  return namesEarlier(form) ? TEXTS.namesEarlier : '';
 }
 
 function prefilling({ React, fn: { execute } }) {
@@ -99,11 +94,10 @@ function prefilling({ React, fn: { execute } }) {
     wrapComponents: {
       parameters: (Parameters) => (props) => {
         const form = formOf(...props.pathMethod);
-        const field = reservationField(props.pathMethod[0]);
         const [remark, setRemark] = React.useState('');
         const refill = () => {
           fillIn(props);
-          setRemark(remarkOn(form, field));
+          setRemark(remarkOn(form, props.pathMethod[0]));
         };
         React.useEffect(() => {
           refill();
@@ -114,7 +108,7 @@ function prefilling({ React, fn: { execute } }) {
         const onInput = ({ target }) => {
           const name = target.matches('.body-param__text') ? BODY : target.closest('[data-param-name]')?.dataset.paramName;
           if (name) form.edited[name] = target.value;
-          if (name === field) refill();
+          if (name === 'id') refill();
         };
         const onResetClick = (pathMethod) => {
           const value = resetBody(form);
@@ -166,6 +160,7 @@ const folds = () => ({
 // Neither a gateway's error nor its login page tells whether the service has acted, on this attempt or an earlier one.
 function isAnswered(response) {
   const status = response?.get('status');
+  if (status === 202) return Boolean(parseJson(response.get('text'))?.id);
   if (status < 400) return [204, 304].includes(status) || /json/i.test(response.getIn(['headers', 'content-type']));
   return Boolean(response && problemCode(response.get('text')));
 }
@@ -187,6 +182,8 @@ function describeResponse(response, request, hasKey, link) {
   const status = response?.get('status');
   if (!status) return response?.get('error') ? describeFailure(request) : '';
   if (!isAnswered(response)) return `${TEXTS.fromGateway.replace('{status}', status)} · ${describeFailure(request)}`;
+  // A read tells nothing about a change, and a resend would restart a creation that was given up.
+  if (status === 202 && request?.get('method') === 'POST') return `202 · ${TEXTS.accepted}`;
   const isReplay = String(response.getIn(['headers', 'idempotent-replayed'])) === 'true';
   const replay = isReplay ? TEXTS.replay : hasKey && TEXTS.noReplay;
   const advice = retryAdvice(response);
@@ -240,7 +237,7 @@ function reorderExamples(spec) {
 
 // The order of the steps. The other operations follow.
 const FIRST = ['createReservation', 'getIdempotencyKey', 'changeReservation', 'getBooking',
-  'ensureReservation', 'cancelOrder'];
+  'ensureReservation', 'getReservation', 'cancelOrder'];
 const place = (entry) => FIRST.indexOf(entry.getIn(['operation', 'operationId'])) + 1 || 99;
 
 // An order number is used up for good, so each visit gets its own.

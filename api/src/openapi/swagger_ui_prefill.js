@@ -1,13 +1,14 @@
-// Decides what the page fills into the forms of Swagger UI. A wrong value can cancel another booking, so three rules hold:
-// what the user has edited stays, a request that may need a retry stays as it was sent, also through a reload, and a form
-// that cancels gets only what this page has seen booked or accepted.
+// Decides what the page fills into the forms of Swagger UI. A wrong value can hit another booking, so three rules hold:
+// a form that cancels gets nothing, what the user has edited stays, and a request that may need a retry stays as it was
+// sent, also through a reload. A 202 ends a request, because the service then retries it.
 
 /** @typedef {Record<string, string | undefined>} Values By the name of the parameter, or `BODY`. */
 /**
  * @typedef {object} Form One operation. Folding it destroys its components, so they keep nothing.
+ * @property {boolean} cancels The page fills nothing into this form, not even after a reload.
  * @property {Values} offered The latest values that have reached this form.
  * @property {Values} edited What the user has typed or pasted, even if it is empty or equals our value.
- * @property {Values} [sent] The values of a write that has no final response yet.
+ * @property {Values} [sent] The values of a write that has neither a final response nor a 202 yet.
  * @property {boolean} [isRestored] That write was sent before a reload.
  * @property {Set<string>} skipped The fields that missed a value meanwhile, and have had no new one since.
  * @property {object} [outdated] The response to the click before, which Swagger UI keeps until the next one arrives.
@@ -18,7 +19,7 @@
  * @property {number} status
  * @property {string} text
  * @property {Values} headers
- * @property {{ id?: string, status?: string, updated_at: string, client_reference?: string | null, reservation?: object }} [body]
+ * @property {{ id?: string, updated_at: string, reservation?: object }} [body]
  */
 
 export const BODY = 'request body';
@@ -26,7 +27,7 @@ export const BODY = 'request body';
 /** Fires `change` when a form may need other values. */
 export const prefills = new EventTarget();
 
-/** @type {Values} The last reservation, order and key. */
+/** @type {Values} The last reservation and key. */
 const last = {};
 /** @type {Map<string, Form>} */
 const forms = new Map();
@@ -35,7 +36,8 @@ const versions = new Map();
 
 /** @type {(path: string, method: string) => Form} */
 export function formOf(path, method) {
-  const form = forms.get(`${method} ${path}`) ?? { offered: { ...last }, edited: {}, skipped: new Set() };
+  const cancels = method === 'delete' || path === '/reservations/cancel';
+  const form = forms.get(`${method} ${path}`) ?? { cancels, offered: { ...last }, edited: {}, skipped: new Set() };
   forms.set(`${method} ${path}`, form);
   return form;
 }
@@ -45,7 +47,7 @@ export function formOf(path, method) {
  * otherwise hit another booking.
  * @param {Values} values
  */
-export function offer(values) {
+function offer(values) {
   Object.assign(last, values);
   for (const form of forms.values()) {
     for (const [name, value] of Object.entries(values)) {
@@ -64,29 +66,24 @@ export function offer(values) {
 const CREATIONS = ['/reservations', '/reservations/ensure'];
 /** @type {Values | undefined} The values of the creation that was sent last. */
 let lastCreation;
-/** @type {Map<string, string | undefined>} The reservation that each creation has got, by its `identityOf`. */
+/** @type {Map<string, string | undefined>} The reservation that the service has named for each write, by its `identityOf`. */
 const accepted = new Map();
 
 /**
- * Equal for a creation and its retries. A reload changes the spaces in the body.
+ * Equal for a write and its retries. A reload changes the spaces in the body.
  * @param {Values} sent
  */
 const identityOf = (sent) => JSON.stringify([sent['Idempotency-Key'], parseJson(sent[BODY]) ?? sent[BODY]]);
 
 /**
- * Whether this form names another reservation or order than a creation that has no final response.
- * @type {(form: Form, field: string) => boolean}
+ * Whether this form names another reservation than a creation that has no final response.
+ * @param {Form} form
  */
-export function namesEarlier(form, field) {
+export function namesEarlier(form) {
   const unfinished = CREATIONS.map((path) => formOf(path, 'post').sent).filter((sent) => sent !== undefined);
-  const shown = prefillOf(form, field);
-  return Boolean(shown) && shown !== NO_ORDER && unfinished.some((sent) => shown !== (field === BODY ? orderIn(sent[BODY]) : sent.id));
+  const shown = prefillOf(form, 'id');
+  return Boolean(shown) && unfinished.some((sent) => shown !== sent.id);
 }
-
-/** @param {string} client_reference */
-const orderBody = (client_reference) => JSON.stringify({ client_reference }, null, 2);
-/** The service refuses this body. */
-const NO_ORDER = orderBody('');
 
 /** @type {(text?: string | null) => any} A user may type any text, and a gateway may send any. */
 export function parseJson(text) {
@@ -95,15 +92,6 @@ export function parseJson(text) {
   } catch {
     return undefined;
   }
-}
-
-/**
- * The body that cancels the order of this creation, if it has one.
- * @param {string} [creation]
- */
-function orderIn(creation) {
-  const order = parseJson(creation)?.client_reference;
-  return order && typeof order === 'string' ? orderBody(order) : undefined;
 }
 
 /** Several services may share an origin. */
@@ -129,30 +117,28 @@ function saveUnfinished() {
 export function restoreUnfinished() {
   /** @type {{ name: string, sent: Values }[]} */
   const writes = parseJson(tabStorage()?.getItem(STORAGE_NAME)) ?? [];
-  return writes.map(({ name, sent }) => {
+  return writes.flatMap(({ name, sent }) => {
     const [method, path] = name.split(' ');
-    const offered = { id: sent.id, [BODY]: sent[BODY] };
-    Object.assign(formOf(path, method), { sent, offered, isRestored: true });
+    const form = formOf(path, method);
+    // The page of 0.19.0 stored cancellations too.
+    if (form.cancels) return [];
+    // Without its `Prefer`, the retry would get no 202, or another deadline.
+    Object.assign(form, { sent, offered: { id: sent.id, Prefer: sent.Prefer }, isRestored: true });
     if (CREATIONS.includes(path)) {
       accepted.set(identityOf(sent), sent.id);
       offerCreation(sent);
     }
-    return { path, method, sent };
+    return [{ path, method, sent }];
   });
 }
 
-/**
- * Until the service accepts a creation, its number may be that of another guest's order. The order before it would be
- * mistaken for this one, so the form that cancels is emptied.
- * @param {Values} sent
- */
+/** @param {Values} sent */
 function offerCreation(sent) {
   lastCreation = sent;
   const { id } = sent;
-  const order = orderIn(sent[BODY]);
   // The key comes from the request, so the user can read it before a response arrives.
   const key = sent['Idempotency-Key']?.replace(/^"([\w-]+)"$/, '$1');
-  offer({ ...(order && { [BODY]: id ? order : NO_ORDER }), ...(id && { id }), ...(key && { key }) });
+  offer({ ...(id && { id }), ...(key && { key }) });
 }
 
 /** @param {Form} form */
@@ -169,7 +155,7 @@ function etagFor(form) {
  * @type {(form: Form, name: string) => string | undefined}
  */
 export function prefillOf(form, name) {
-  if (name in form.edited) return undefined;
+  if (form.cancels || name in form.edited) return undefined;
   return name === 'If-Match' ? etagFor(form) : form.offered[name];
 }
 
@@ -182,16 +168,12 @@ const withoutProxyMarks = (etag) => `${etag}`.replace(/^(?:W\/)?"([0-9a-f]{32})(
 /** @type {(response: Received, isOvertaken: boolean) => void} */
 function remember({ ok, body, headers }, isOvertaken) {
   if (!ok || !body?.id || !headers.etag) return;
-  const { id, client_reference } = body;
+  const { id } = body;
   const [known, updatedAt] = [versions.get(id), Date.parse(body.updated_at)];
   // A replay repeats the ETag of its first response, although the reservation may have changed since.
   const isOutdated = headers['idempotent-replayed'] === 'true' && known && updatedAt < known.updatedAt;
   if (!isOutdated) versions.set(id, { etag: headers.etag, updatedAt });
-  // The number of a request that booked nothing may have gone to another guest since.
-  if (isOvertaken || ['rejected', 'released'].includes(body.status ?? '')) return;
-  // An earlier order must not take the place of an unfinished one in the form that cancels.
-  const hasOpenOrder = CREATIONS.some((path) => orderIn(formOf(path, 'post').sent?.[BODY]));
-  offer(client_reference && !hasOpenOrder ? { id, [BODY]: orderBody(client_reference) } : { id });
+  if (!isOvertaken) offer({ id });
 }
 
 /** @type {(text: string) => string | undefined} */
@@ -206,7 +188,7 @@ export function problemCode(text) {
  * @type {(response: Received, isRetry: boolean) => boolean}
  */
 function isFinal({ ok, status, text, body }, isRetry) {
-  if (ok) return status === 204 || (status !== 202 && Boolean(body?.id ?? body?.reservation));
+  if (ok) return Boolean(body?.id ?? body?.reservation);
   if (!problemCode(text)) return false;
   const { retry } = JSON.parse(text);
   // Only 404 and 412 speak of the reservation. A refusal such as 401 leaves the outcome of an earlier attempt open.
@@ -215,12 +197,10 @@ function isFinal({ ok, status, text, body }, isRetry) {
 }
 
 /**
- * Lets the page fill in the body again. A request that may need a retry gets the body that it was sent with, which is the
- * result.
+ * Forgets the edits of the body. A request that may need a retry gets the body that it was sent with, which is the result.
  * @param {Form} form
  */
 export function resetBody(form) {
-  if (form.sent) form.offered[BODY] = form.sent[BODY];
   delete form.edited[BODY];
   return form.sent?.[BODY];
 }
@@ -233,23 +213,24 @@ export function beginRequest(path, method, { headers, body }) {
   const form = formOf(path, method);
   const isCreation = method === 'post' && CREATIONS.includes(path);
   /** @type {Values} */
-  const sent = { id: idIn(form), 'If-Match': headers['If-Match'] ?? '', 'Idempotency-Key': headers['Idempotency-Key'], [BODY]: body };
-  if (isCreation) sent.id = accepted.get(identityOf(sent));
+  const sent = { id: idIn(form), 'If-Match': headers['If-Match'] ?? '', 'Idempotency-Key': headers['Idempotency-Key'], Prefer: headers.Prefer, [BODY]: body };
+  const acceptedAs = accepted.get(identityOf(sent));
+  if (isCreation) sent.id = acceptedAs;
   const earlier = form.sent;
-  if (method !== 'get') Object.assign(form, { sent, isRestored: false });
+  if (method !== 'get' && !form.cancels) Object.assign(form, { sent, isRestored: false });
   if (isCreation) offerCreation(sent);
   saveUnfinished();
   return (response) => {
+    // This retry has started nothing, so the 202 before it still holds.
+    const isStillAccepted = acceptedAs && !earlier && problemCode(response.text) === 'key-in-progress';
     // The late response to an earlier click says nothing about the latest request.
-    const isOver = form.sent === sent && isFinal(response, Boolean(earlier));
-    if (isOver) {
+    if (form.sent === sent && (isStillAccepted || isFinal(response, Boolean(earlier)))) {
       // The key belongs to the earlier request, whose outcome is still open.
       if (earlier && problemCode(response.text) === 'key-reused') form.sent = earlier;
       else delete form.sent;
     }
-    // A refusal takes an earlier 202 back.
-    if (isCreation && (response.ok ? response.body?.id : isOver)) {
-      sent.id = response.ok ? response.body?.id : undefined;
+    if (method !== 'get' && response.ok && response.body?.id) {
+      sent.id = response.body.id;
       accepted.set(identityOf(sent), sent.id);
       if (sent === lastCreation) offerCreation(sent);
     }

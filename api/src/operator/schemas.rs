@@ -1,11 +1,12 @@
 //! The JSON of the operator API.
 
-use entity::key::{KeyState, Record, State};
+use entity::key::{KeyMarks, KeyState, Record, State};
 use entity::lifecycle::Backlog;
 use entity::tables::job_run::LastSuccess;
 use entity::tables::reservation::{Reservation, Status};
 use entity::timestamp::Timestamp;
 use jobs::booking::Unknown;
+use jobs::engine::accepted_request::AcceptedRequest;
 use jobs::operator::booking_list::{Export, RowPosition};
 use jobs::operator::question::{ChangedField, changed_fields};
 use jobs::operator::refusal::StoredRefusal;
@@ -53,8 +54,10 @@ impl From<Cause> for WarningBody {
 #[derive(Debug, Object)]
 #[oai(rename = "Summary")]
 pub(crate) struct SummaryBody {
-    /// A worker is at work.
+    /// A worker is at work, or the request waits for the booking system.
     in_progress: i64,
+    /// The accepted requests among them that wait for the booking system.
+    waiting: i64,
     /// The worker is gone; the release job takes over.
     lapsed: i64,
     outcome_unknown: i64,
@@ -85,6 +88,7 @@ pub(crate) struct JobBody {
 impl SummaryBody {
     pub(super) fn new(
         backlog: &Backlog,
+        waiting: i64,
         runs: Vec<LastSuccess>,
         has_lookups: bool,
         late_events: usize,
@@ -92,6 +96,7 @@ impl SummaryBody {
         let seconds = |ms: Option<i64>| ms.map(|ms| ms / 1000);
         Self {
             in_progress: backlog.in_progress - backlog.lapsed,
+            waiting,
             lapsed: backlog.lapsed,
             outcome_unknown: backlog.outcome_unknown,
             released: backlog.released,
@@ -140,10 +145,14 @@ pub(crate) struct KeyBody {
     /// Whether this is the key of an order, which `ensureReservation` has made.
     #[oai(skip_serializing_if_is_none)]
     is_order: Option<bool>,
-    /// Whether the key only waits for approval in the booking system; absent in a `Proposal`.
+    /// Whether the key only waits for approval in the booking system.
     #[oai(skip_serializing_if_is_none)]
     waits_for_approval: Option<bool>,
+    /// Present if the caller got a 202, until the key has a stored response.
+    #[oai(skip_serializing_if_is_none)]
+    accepted: Option<AcceptedRequest>,
     /// Whether the lease has ended by the database's clock; absent unless the key is in progress.
+    /// False for an accepted request that waits after a failure, because it needs no worker.
     #[oai(skip_serializing_if_is_none)]
     stale_lease: Option<bool>,
     /// Present if the stored response is a refusal, and was not erased.
@@ -155,11 +164,16 @@ pub(crate) struct KeyBody {
 }
 
 impl KeyBody {
-    pub(super) fn with_approval(self, awaits_approval: bool) -> Self {
-        Self { waits_for_approval: Some(awaits_approval), ..self }
-    }
-
-    pub(super) fn new(key: &Record, wait_ends_at_ms: Option<i64>) -> Self {
+    pub(super) fn new(
+        key: &Record,
+        marks: &KeyMarks,
+        accepted: Option<AcceptedRequest>,
+        wait_ends_at_ms: Option<i64>,
+    ) -> Self {
+        // These two agree with the summary, which counts a key that needs a person as unknown.
+        let only_needs_approval =
+            marks.awaits_approval && !marks.is_parked && marks.obstacle.is_none();
+        let waits_after_failure = marks.is_unsent && marks.first_failure_ms_ago.is_some();
         let next_at = match &key.state {
             State::InProgress { lease_until_ms, .. } => Some(*lease_until_ms),
             State::Released { next_check_at_ms, .. }
@@ -186,8 +200,9 @@ impl KeyBody {
             item_code: requested("item_code"),
             client_reference: requested("client_reference"),
             is_order: Some(key.digest.order(&key.account, &key.request).is_some()),
-            waits_for_approval: None,
-            stale_lease: key.lease_left_ms().map(|left| left == 0),
+            waits_for_approval: Some(only_needs_approval),
+            accepted,
+            stale_lease: key.lease_left_ms().map(|left| left == 0 && !waits_after_failure),
             refusal: StoredRefusal::of(key),
             read_at: Some(format_time(key.now_ms)),
             state: key.key_state().to_string(),

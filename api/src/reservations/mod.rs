@@ -81,6 +81,8 @@ impl ReservationsApi {
     /// response, and again whenever you are not sure. If the order has a reservation, nothing is booked, and you get the
     /// reservation as it is now: **check its `status`**, because it may have been cancelled.
     ///
+    /// After a 202, read `Location` instead. A resend restarts an order that was given up, with a new deadline.
+    ///
     /// Put the guest's phone number and email address in `contact`, and data of your own, such as a price, in `metadata`.
     #[oai(path = "/reservations/ensure", method = "post", operation_id = "ensureReservation")]
     async fn ensure(

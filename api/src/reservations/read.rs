@@ -2,8 +2,10 @@
 
 use chrono::{DateTime, Utc};
 use entity::database::ScanQueue;
+use entity::key::{KeyState, Record};
 use entity::tables::reservation::{self, Cursor, ListSelection, Reservation, Status};
 use entity::timestamp::Timestamp;
+use jobs::engine::accepted_request::AcceptedRequest;
 use jobs::engine::representation::{ReservationBody, ReservationListBody};
 use poem::Request;
 use poem_openapi::types::ParseFromParameter as _;
@@ -27,9 +29,23 @@ pub(super) async fn get(
     match FoundReservation::find(&service, caller.account(), id).await? {
         FoundReservation::Permanent(reservation) => Ok(ReservationBody::from(&*reservation)),
         FoundReservation::KeyOnly(record) => {
-            ReservationBody::try_from(&*record).map_err(|error| unreadable(&error))
+            let accepted = read_if_released(&service, &record).await?;
+            ReservationBody::of_key(&record, accepted.as_ref()).map_err(|error| unreadable(&error))
         }
     }
+}
+
+/// A caller that polls a pending reservation needs no further read.
+async fn read_if_released(
+    service: &Service,
+    key: &Record,
+) -> Result<Option<AcceptedRequest>, Problem> {
+    if key.key_state() != KeyState::Released {
+        return Ok(None);
+    }
+    let (keys, key) = (service.keys.clone(), key.clone());
+    let limit = service.settler.settings().retry_accepted_for;
+    service.storage(async move { AcceptedRequest::read(&keys, &key, limit).await }).await
 }
 
 pub(super) async fn list(

@@ -159,7 +159,8 @@ async fn run_refresh(
     let refresher = Refresher::new(service.keys.clone(), adapter, &settings.timing);
     // A statement must not be cancelled half-way, even if the caller hangs up.
     let refresh = service.settler.tasks().spawn(async move {
-        refresher.run(&seen, RefreshOptions { follows_changes, asked_by: Some(&asked_by) }).await
+        let options = RefreshOptions { follows_changes, asked_by: Some(&asked_by), is_job: false };
+        refresher.run(&seen, options).await
     });
     match tokio::time::timeout(service.answer_within, refresh).await {
         Ok(Ok(refreshed)) => refreshed.map_err(|error| storage_problem(&error)),

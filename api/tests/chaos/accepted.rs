@@ -69,6 +69,7 @@ async fn run(kind: SystemCapabilities, server: &PrivateServer, together: &Barrie
         let settings = [
             ("LISTEN", format!("127.0.0.1:{port}")),
             ("ALLOW_ANONYMOUS", "true".to_owned()),
+            ("REFRESH_SCHEDULE", "off".to_owned()),
             ("DATABASE_URL", database.url(None)),
             ("BOOKING_URL", format!("http://127.0.0.1:{booking_port}")),
             ("BOOKING_IDEMPOTENT", (kind == SystemCapabilities::Both).to_string()),

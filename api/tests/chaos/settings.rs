@@ -51,6 +51,7 @@ pub fn for_process(
         ("ANSWER_WITHIN", "2500ms".into()),
         ("KEY_RETENTION", "1h".into()),
         ("RELEASE_SCHEDULE", "* * * * * *".into()),
+        ("REFRESH_SCHEDULE", "off".into()),
         ("CLEANUP_SCHEDULE", "* * * * * *".into()),
         ("SHUTDOWN_GRACE", "1500ms".into()),
         ("ALLOW_ANONYMOUS", "true".into()),

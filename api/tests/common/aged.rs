@@ -94,6 +94,15 @@ impl Database {
         self.insert_numbered(numbers, reservation, &values).await;
     }
 
+    /// Adds reservations that never end, and whose keys have expired.
+    pub async fn add_open_reservations(&self, numbers: Range<usize>) {
+        let reservation = "reservation (id, account, status, item_code, quantity, reserved_by, \
+             booking_id, created_at_ms, updated_at_ms, client_reference)";
+        let values =
+            format!("{ID}, 'local', 'confirmed', 'ROOM-101', 1, 'taro', 'OLD-' || n, 1, 1, NULL");
+        self.insert_numbered(numbers, reservation, &values).await;
+    }
+
     pub async fn add_keys(&self, numbers: Range<usize>, kind: KeyKind) {
         let request = self.bytes_sql(REQUEST);
         let completed = |expires_at_ms: i64| {

@@ -80,6 +80,12 @@ def outcome(task: dict[str, Any]) -> dict[str, Any]:
                 answer = client.create(task["intent"], task["body"], respond_async=task.get("respond_async", False))
             case "change":
                 answer = client.change(task["intent"], task["id"], task["body"], if_match=task["if_match"])
+            case "hand-over-change":
+                limit = task.get("retry_for")
+                changed = client.hand_over_change(task["intent"], task["id"], task["body"], if_match=task["if_match"], retry_for=limit)
+                if changed is None:
+                    return {"result": "nothing"}
+                answer = changed
             case "look-up":
                 found = client.look_up(task["intent"])
                 if found is None:

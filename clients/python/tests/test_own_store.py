@@ -1,6 +1,7 @@
 """The client with a store that a program brings itself."""
 
 import time
+from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -9,7 +10,7 @@ import httpx
 import pytest
 from server import RESERVATION, ROOM, URL, http, reservation
 
-from reservation_client import Client, FileStore, MemoryStore, Record, Store
+from reservation_client import Client, FileStore, MemoryStore, OutcomeUnknown, Record, Store
 
 UUID = "8E03978E-40D5-43E8-BC93-6894A57F9324"
 REFUSED = Record(
@@ -96,3 +97,16 @@ def test_a_uuid_finds_its_record_in_the_other_case() -> None:
 def test_a_uuid_needs_no_find() -> None:
     table = Table()
     assert attempts(SimpleNamespace(begin=table.begin, save=table.save), UUID, UUID) == [1, 0]
+
+
+def test_the_client_sorts_a_stores_intents_although_the_clock_goes_back(monkeypatch: pytest.MonkeyPatch) -> None:
+    class Listing(Table):
+        def unfinished(self) -> list[str]:
+            return sorted(self.rows)
+
+    with Client(URL, Listing(), deadline=0) as client:
+        for hours, intent in enumerate("cab"):
+            monkeypatch.setattr(time, "time_ns", partial(int, (time.time() - hours * 3600) * 1e9))
+            with pytest.raises(OutcomeUnknown):
+                client.create(intent, ROOM)
+        assert client.unfinished() == list("cab")

@@ -74,6 +74,11 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
                 .await
                 .map(Some),
         )?,
+        "hand-over-change" => {
+            let (body, tag, limit) =
+                (change(&task["body"]), text("if_match"), seconds("retry_for"));
+            describe(client.hand_over_change(text("intent"), text("id"), &body, tag, limit).await)?
+        }
         "look-up" => describe(client.look_up(text("intent")).await)?,
         "unfinished" => json!({"result": "done", "intents": client.unfinished()?}),
         "resume" => {

@@ -121,9 +121,9 @@ impl<'a> Call<'a> {
     }
 
     /// Sends the rest of this time with each request, and ends the call with it.
-    pub(crate) fn limit_to(&mut self, retry_for: Duration) {
-        self.end = self.end.min(Instant::now() + retry_for.min(LONGEST_DEADLINE));
-        self.retry_for = Some(RetryFor::new(retry_for));
+    pub(crate) fn limit_to(&mut self, retry_for: RetryFor) {
+        self.end = self.end.min(Instant::now() + retry_for.total.min(LONGEST_DEADLINE));
+        self.retry_for = Some(retry_for);
     }
 
     /// Waits before the next attempt.
@@ -163,7 +163,8 @@ impl<'a> Call<'a> {
     fn give_up(&mut self, reason: &str) -> Error {
         // The same call would begin `retry_for` anew.
         let advice = if self.retry_for.is_some() {
-            "the order may be accepted, so call again with the time that is left, or cancel the order"
+            "the request may be accepted, so call again with the time that is left; an order can also \
+             be cancelled"
         } else {
             "make the same call again later"
         };

@@ -1,5 +1,6 @@
 //! The client: creates, changes, cancels, reads and looks up reservations.
 
+use std::collections::HashMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
@@ -9,11 +10,14 @@ use serde_json::{Map, Value};
 
 use crate::call::{Call, Outgoing, unknown};
 use crate::error::refusal;
+use crate::intents::{Manner, Reply};
 use crate::models::is_reservation;
 use crate::outcome::reservation_path;
 use crate::response::Success;
+use crate::retry_for::RetryFor;
 use crate::server::Server;
 use crate::store::NoStore;
+use crate::unfinished::{is_given_up, oldest_first};
 use crate::{
     Booking, ChangeReservation, Error, Extras, IntentRecord, IntentStore, NewReservation, Problem,
     Reservation, SavedAnswer, SavedRequest,
@@ -210,8 +214,10 @@ impl Client {
         reservation: &NewReservation,
     ) -> Result<Answer, Error> {
         let request = SavedRequest { if_match: None, body: to_map(reservation) };
-        self.begin(intent, "POST", "/reservations".to_owned(), request)
+        let manner = Manner { respond_async: self.respond_async, ..Manner::default() };
+        self.begin(intent, "POST", "/reservations".to_owned(), request, manner)
             .await
+            .map(|reply| reply.answer)
             .map_err(|error| error.with_intent(intent))
     }
 
@@ -230,8 +236,46 @@ impl Client {
         change: &ChangeReservation,
         if_match: &str,
     ) -> Result<Answer, Error> {
+        let reply = self.send_change(intent, id, change, if_match, Manner::default()).await?;
+        Ok(reply.answer)
+    }
+
+    /// Like [`Client::change`], but returns `None` as soon as the server has accepted the change.
+    /// The server then makes it in the background.
+    ///
+    /// The intent stays unfinished until a repeated call, [`Client::change`] or [`Client::resume`]
+    /// gets the outcome.
+    ///
+    /// `retry_for` is the time from now after which the change is not sent to the booking system,
+    /// not even by [`Client::resume`]. It also limits this call. When you call again, pass the time
+    /// that is left: below a second, the call only fetches the outcome.
+    ///
+    /// # Errors
+    /// Like [`Client::change`].
+    pub async fn hand_over_change(
+        &self,
+        intent: &str,
+        id: &str,
+        change: &ChangeReservation,
+        if_match: &str,
+        retry_for: Option<Duration>,
+    ) -> Result<Option<Answer>, Error> {
+        let retry_for = retry_for.map(RetryFor::from_now);
+        let manner = Manner { respond_async: true, hand_over: true, retry_for };
+        let reply = self.send_change(intent, id, change, if_match, manner).await?;
+        Ok((!reply.is_accepted).then_some(reply.answer))
+    }
+
+    async fn send_change(
+        &self,
+        intent: &str,
+        id: &str,
+        change: &ChangeReservation,
+        if_match: &str,
+        manner: Manner,
+    ) -> Result<Reply, Error> {
         let request = SavedRequest { if_match: Some(if_match.to_owned()), body: to_map(change) };
-        self.begin(intent, "PATCH", reservation_path(id), request)
+        self.begin(intent, "PATCH", reservation_path(id), request, manner)
             .await
             .map_err(|error| error.with_intent(intent))
     }
@@ -321,16 +365,23 @@ impl Client {
         self.ask(record).await.map_err(|error| error.with_intent(intent))
     }
 
-    /// Lists the intents without a final response.
+    /// Lists the intents without a final response, oldest first. A change that got 412 is not among
+    /// them.
     ///
     /// # Errors
     /// The error of the store.
     pub fn unfinished(&self) -> std::io::Result<Vec<String>> {
-        self.store.unfinished()
+        // The client sorts and filters, so that a store of the caller needs neither. `resume`
+        // reports a record that cannot be read.
+        let listed = self.store.unfinished()?.into_iter().map(|intent| {
+            let record = self.stored(&intent).ok().flatten();
+            (intent, record)
+        });
+        Ok(oldest_first(listed.collect()))
     }
 
-    /// Continues all unfinished intents, one after the other, with their stored requests. Call it
-    /// after a start.
+    /// Continues all unfinished intents, oldest first, with their stored requests. Call it after a
+    /// start.
     ///
     /// `wanted` says whether the order of an intent exists. Nothing is sent for an order that was
     /// rolled back. An earlier attempt may still have booked it, so also call
@@ -345,9 +396,10 @@ impl Client {
         mut wanted: impl FnMut(&str) -> bool,
     ) -> std::io::Result<Vec<(String, Result<Answer, Error>)>> {
         let mut outcomes = Vec::new();
+        let mut open_changes = HashMap::new();
         for intent in self.unfinished()? {
             let outcome = if wanted(&intent) {
-                self.resume_one(&intent).await
+                self.resume_in_turn(&intent, &mut open_changes).await
             } else {
                 // Fails for a damaged record: the program may not know the name under which it is
                 // listed.
@@ -362,17 +414,42 @@ impl Client {
     /// there is no such intent.
     ///
     /// Use it to learn each outcome at once, because [`Client::resume`] returns only after the last
-    /// intent.
+    /// intent. After [`Error::OutcomeUnknown`], do not go on to a later change of that reservation,
+    /// or the earlier one may get 412.
     ///
     /// # Errors
     /// Like [`Client::create`] or [`Client::change`].
     pub async fn resume_one(&self, intent: &str) -> Result<Option<Answer>, Error> {
+        self.resume_in_turn(intent, &mut HashMap::new()).await
+    }
+
+    /// `open_changes` has the open change of each version of a reservation. A later change of that
+    /// version would leave it only a 412.
+    async fn resume_in_turn(
+        &self,
+        intent: &str,
+        open_changes: &mut HashMap<(String, String), String>,
+    ) -> Result<Option<Answer>, Error> {
         let Some(record) = self.stored(intent)? else { return Ok(None) };
+        let version =
+            record.request.if_match.clone().map(|etag| (record.path.to_ascii_lowercase(), etag));
+        if let Some(earlier) = version.as_ref().and_then(|version| open_changes.get(version)) {
+            let reason = format!(
+                "this change waits for the outcome of intent {earlier:?}; resume again later"
+            );
+            return Err(unknown(reason, 0).with_intent(intent));
+        }
         let request = record.request.clone();
-        self.continue_with(record, request, None, None)
-            .await
-            .map(Some)
-            .map_err(|error| error.with_intent(intent))
+        let retry_for = record.retry_until_ms.map(RetryFor::until);
+        let outcome = self
+            .continue_with(record, request, None, Manner { retry_for, ..Manner::default() })
+            .await;
+        if let (Some(version), Err(Error::OutcomeUnknown { .. })) = (version, &outcome)
+            && !self.stored(intent)?.as_ref().is_some_and(is_given_up)
+        {
+            open_changes.insert(version, intent.to_owned());
+        }
+        outcome.map(|reply| Some(reply.answer)).map_err(|error| error.with_intent(intent))
     }
 
     fn stored(&self, intent: &str) -> Result<Option<IntentRecord>, Error> {
@@ -400,7 +477,7 @@ impl Client {
             |error: Error| error.with_location(&format!("{}{path}", self.settings.shown_url));
         let mut call = Call::new(&self.settings).map_err(located)?;
         if let Some(retry_for) = outgoing.retry_for {
-            call.limit_to(retry_for);
+            call.limit_to(RetryFor::new(retry_for));
         }
         loop {
             match call.send(&mut outgoing).await {

@@ -99,8 +99,8 @@ impl Client {
     /// Cancels an order by its number, also while its outcome is unknown. It needs no store.
     ///
     /// When it succeeds, the order has no active booking, and [`Client::ensure`] will never make
-    /// one. A later [`Client::create`] or [`Client::resume`] of this intent can still book, so stop
-    /// those first.
+    /// one. Neither will [`Client::create`] or [`Client::resume`], if they send this number as
+    /// `client_reference`.
     ///
     /// # Errors
     /// [`Error::Rejected`] if the booking system refuses: the booking then stays active. After

@@ -140,8 +140,7 @@ impl IntentStore for FileStore {
         unless_missing(read(&self.path(&digest, self.last(&digest)?), intent))
     }
 
-    /// Lists damaged records too, after the others. A file that does not name its own intent is
-    /// listed by its path.
+    /// Lists damaged records too. A file that does not name its own intent is listed by its path.
     fn unfinished(&self) -> io::Result<Vec<String>> {
         let mut digests = BTreeSet::new();
         for entry in fs::read_dir(&self.folder)? {
@@ -153,9 +152,6 @@ impl IntentStore for FileStore {
         let mut open = found.collect::<io::Result<Vec<(String, Option<IntentRecord>)>>>()?;
         open.retain(|(_, record)| {
             record.as_ref().is_none_or(|record| record.state != State::Final)
-        });
-        open.sort_by_key(|(_, record)| {
-            record.as_ref().map_or(u64::MAX, |record| record.created_at_ms)
         });
         Ok(open.into_iter().map(|(name, _)| name).collect())
     }

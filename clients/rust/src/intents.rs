@@ -14,12 +14,38 @@ use crate::outcome::{
 use crate::record::check;
 use crate::request::{is_same, reference, respell, with_reference};
 use crate::response::{Failure, Inconclusive};
+use crate::retry_for::RetryFor;
 use crate::server::{Facts, is_old};
 use crate::spelling::other_case;
+use crate::unfinished::{next_time_us, renewed};
 use crate::{Answer, Client, Error, IntentRecord, SavedAnswer, SavedRequest, State};
 
 const CHECK_IT: &str =
     "check whether the request took effect, because a new intent could book twice";
+/// The server may know a key that it has not accepted. Its 202 must not give that change a new
+/// deadline.
+const LATE: &str = "respond-async, retry-for=1";
+
+/// How one call sends the request of an intent.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Manner {
+    pub respond_async: bool,
+    /// A 202 ends the call.
+    pub hand_over: bool,
+    pub retry_for: Option<RetryFor>,
+}
+
+pub(crate) struct Reply {
+    pub answer: Answer,
+    /// `answer` is the 202 of a change. Its reservation has the old values, so no caller gets it.
+    pub is_accepted: bool,
+}
+
+impl From<Answer> for Reply {
+    fn from(answer: Answer) -> Self {
+        Self { answer, is_accepted: false }
+    }
+}
 
 /// One call of the program that continues an intent.
 struct Task<'a> {
@@ -32,17 +58,21 @@ struct Task<'a> {
     /// No attempt so far can have been accepted.
     is_fresh: bool,
     prefer: Option<String>,
+    manner: Manner,
+    /// `retry_for` had run out when the call began.
+    is_late: bool,
 }
 
 impl Client {
-    /// Sends the request under the intent's key until its outcome is final.
+    /// Sends the request under the intent's key until its outcome is final, or it is handed over.
     pub(crate) async fn begin(
         &self,
         intent: &str,
         method: &str,
         path: String,
         wanted: SavedRequest,
-    ) -> Result<Answer, Error> {
+        manner: Manner,
+    ) -> Result<Reply, Error> {
         if intent.is_empty() {
             // An order without a number would share its booking with the next one.
             return Err(Error::Setting {
@@ -64,6 +94,9 @@ impl Client {
             token: None,
             witness: None,
             lost: false,
+            begun_at_us: next_time_us(),
+            retry_until_ms: manner.retry_for.map(RetryFor::until_ms),
+            given_up: false,
         };
         // Fails before anything is stored if the request cannot be sent.
         request(&self.settings, &Outgoing::keyed(&unsent, None), self.settings.attempt_timeout)?;
@@ -72,14 +105,20 @@ impl Client {
             facts.map_or_else(|| unsent.clone(), |facts| self.opened(&unsent, &wanted, facts));
         // The key must be durable before the first attempt, so that a retry after a crash uses the
         // same one.
-        let record = self.checked(intent, self.store.begin_intent(&begun))?;
+        let mut record = self.checked(intent, self.store.begin_intent(&begun))?;
         // The server reads an id in capitals as the same id.
         if record.method != begun.method || !record.path.eq_ignore_ascii_case(&begun.path) {
             return Err(Error::IntentMismatch { intent: intent.to_owned() });
         }
+        if record.state != State::Correctable {
+            check_is_same(&record, &wanted)?;
+        }
+        let latest = renewed(&record, &wanted, begun.retry_until_ms);
+        if latest != record {
+            record = self.save(&latest)?;
+        }
         let ready = facts.filter(|_| record.key == begun.key);
-        let prefer = (self.respond_async && method == "POST").then(|| "respond-async".to_owned());
-        self.continue_with(record, wanted, ready, prefer).await
+        self.continue_with(record, wanted, ready, manner).await
     }
 
     /// Continues an intent with its stored request.
@@ -88,28 +127,33 @@ impl Client {
         record: IntentRecord,
         wanted: SavedRequest,
         ready: Option<Facts>,
-        prefer: Option<String>,
-    ) -> Result<Answer, Error> {
-        if record.state != State::Correctable {
+        manner: Manner,
+    ) -> Result<Reply, Error> {
+        if let Some(answer) = record.answer.clone() {
             check_is_same(&record, &wanted)?;
+            return finish(answer, false, 0).map(Reply::from);
         }
-        if let Some(answer) = record.answer {
-            return finish(answer, false, 0);
+        let mut call = Call::new(&self.settings).map_err(|error| self.located(error, &record))?;
+        let is_late = manner.retry_for.is_some_and(RetryFor::has_run_out);
+        if let Some(retry_for) = manner.retry_for.filter(|_| !is_late) {
+            call.limit_to(retry_for);
         }
-        let call = Call::new(&self.settings).map_err(|error| self.located(error, &record))?;
         self.expect_policy(&record);
         let is_fresh = ready.is_some() || record.state == State::Correctable;
-        let mut task = Task { call, record, wanted, ready, is_fresh, prefer };
+        let prefer =
+            if is_late { Some(LATE) } else { manner.respond_async.then_some("respond-async") };
+        let prefer = prefer.map(str::to_owned);
+        let mut task = Task { call, record, wanted, ready, is_fresh, prefer, manner, is_late };
         loop {
             let error = match self.attempt(&mut task).await {
-                Ok(answer) => return Ok(answer),
+                Ok(reply) => return Ok(reply),
                 Err(failure) => match task.call.pause(failure).await {
                     Ok(()) => continue,
                     Err(error) => self.located(error, &task.record),
                 },
             };
             return if matches!(error, Error::OutcomeUnknown { .. }) {
-                self.stored_or(&task, error)
+                self.stored_or(&task, error).map(Reply::from)
             } else {
                 Err(error)
             };
@@ -160,13 +204,35 @@ impl Client {
         Ok(found)
     }
 
+    /// After `retry_for`, only a server that has the key may get the request. It can drop
+    /// the key between two attempts.
+    async fn give_up_unless_known(&self, task: &mut Task<'_>) -> Result<(), Failure> {
+        if ask_for_key(&mut task.call, &task.record).await?.is_some() {
+            return Ok(());
+        }
+        let mut record = task.record.clone();
+        let current = self.checked(&record.intent, self.store.begin_intent(&record))?;
+        // With another limit, the caller has asked again meanwhile.
+        if current.retry_until_ms == record.retry_until_ms {
+            record.lost |= record.state == State::Open;
+            (record.state, record.given_up) = (State::Correctable, true);
+            self.save(&record)?;
+        }
+        let reason =
+            "retry_for has run out, and the server does not know this change; read the reservation";
+        Err(unknown(reason, task.call.attempts).into())
+    }
+
     /// Sends the request once, after making sure that it cannot book twice.
-    async fn attempt(&self, task: &mut Task<'_>) -> Result<Answer, Failure> {
+    async fn attempt(&self, task: &mut Task<'_>) -> Result<Reply, Failure> {
+        if task.is_late {
+            self.give_up_unless_known(task).await?;
+        }
         // After a sleep, another process may have continued the intent long ago.
         if !task.ready.take().is_some_and(|facts| facts.is_recent()) {
             let facts = self.server.ask(&task.call).await?;
             if let Some(answer) = self.prepare(task, facts).await? {
-                return Ok(self.conclude(task, answer, false)?);
+                return Ok(self.conclude(task, answer, false)?.into());
             }
             if !facts.is_recent() {
                 return Err(Inconclusive::new(
@@ -177,11 +243,18 @@ impl Client {
             }
         }
         let mut outgoing = Outgoing::keyed(&task.record, task.prefer.take());
+        if task.manner.hand_over {
+            outgoing.also = &[202];
+        }
         let sent = task.call.send(&mut outgoing).await;
         task.prefer = outgoing.prefer;
         match sent {
-            Ok(done) => Ok(self.conclude(task, done.answer, done.replayed)?),
-            Err(Failure::Final(error)) => self.refuse(task, error).await,
+            Ok(done) if done.answer.status == 202 => {
+                let answer = finish(done.answer, false, task.call.attempts)?;
+                Ok(Reply { answer, is_accepted: true })
+            }
+            Ok(done) => Ok(self.conclude(task, done.answer, done.replayed)?.into()),
+            Err(Failure::Final(error)) => self.refuse(task, error).await.map(Reply::from),
             Err(inconclusive) => {
                 task.is_fresh = false;
                 Err(inconclusive)
@@ -238,7 +311,7 @@ impl Client {
             respell(&mut opened.request, wanted);
             return opened;
         }
-        opened.state = State::Open;
+        (opened.state, opened.given_up) = (State::Open, false);
         (opened.token, opened.witness) = self.identity();
         if is_unsent(record) {
             opened.request = with_reference(&record.intent, wanted.clone(), facts);
@@ -319,6 +392,14 @@ impl Client {
                 if let Some(earlier) = record.replaced.pop() {
                     record.request = earlier;
                 }
+            }
+            // The server has no such key, and a version never returns. So no earlier attempt can
+            // still take effect.
+            Error::NeedsCorrection { problem, .. } if problem.code == "version-stale" => {
+                if !is_same(&record.intent, &current.request, &record.request) {
+                    return Err(error.into()); // another call has corrected it meanwhile
+                }
+                record.given_up = true;
             }
             Error::NeedsCorrection { .. } if task.is_fresh => {}
             _ => return Err(error.into()),
@@ -410,7 +491,7 @@ impl Client {
     }
 }
 
-fn is_unsent(record: &IntentRecord) -> bool {
+pub(crate) fn is_unsent(record: &IntentRecord) -> bool {
     record.state == State::Correctable && record.created_at_ms == 0
 }
 

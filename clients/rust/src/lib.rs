@@ -15,6 +15,7 @@ mod retry_for;
 mod server;
 mod spelling;
 mod store;
+mod unfinished;
 
 pub use self::{
     client::{Answer, Client},

@@ -148,6 +148,13 @@ pub struct Reservation {
     /// What the booking system has booked in place of these values, if anything.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub differences: Option<Differences>,
+    /// Why a rejected or released reservation is not booked, such as `sold_out`, `cancelled` or
+    /// `deadline`, if the server knows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+    /// The words with which the booking system refused, for people.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason_text: Option<String>,
 }
 
 /// The values that the booking system showed when it booked or changed a reservation. A field is

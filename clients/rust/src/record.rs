@@ -80,6 +80,17 @@ pub struct IntentRecord {
     /// book.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) lost: bool,
+    /// The client's time when the intent began, in microseconds. It orders the intents. It is 0 in
+    /// records up to 0.19.0.
+    #[serde(default)]
+    pub(crate) begun_at_us: u64,
+    /// The client's time at which the `retry_for` of a change ends.
+    #[serde(default)]
+    pub(crate) retry_until_ms: Option<u64>,
+    /// `resume` must not send the change: it got 412, or its `retry_for` ended before the server
+    /// accepted it.
+    #[serde(default)]
+    pub(crate) given_up: bool,
 }
 
 fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Option<String>>, D::Error> {

@@ -111,6 +111,6 @@ pub(crate) fn is_old(record: &IntentRecord, facts: Facts, keep_for: Duration) ->
     }
 }
 
-fn to_ms(duration: Duration) -> u64 {
+pub(crate) fn to_ms(duration: Duration) -> u64 {
     duration.as_millis().try_into().unwrap_or(u64::MAX)
 }

@@ -91,6 +91,8 @@ async function run(client: Client): Promise<object> {
     }
     case "change":
       return describe(() => client.change(task.intent, task.id, task.body, task.if_match));
+    case "hand-over-change":
+      return describe(() => client.handOverChange(task.intent, task.id, task.body, task.if_match, { retryFor: task.retry_for && task.retry_for * 1000 }));
     default:
       if (task.earlier !== undefined) await client.create(task.earlier, task.body);
       return describe(() => client.create(task.intent, task.body, { respondAsync: task.respond_async ?? false }));

@@ -126,7 +126,7 @@ export class Call {
   #unknown(reason: string, options?: ErrorOptions): OutcomeUnknown {
     // The same call would begin `retryFor` anew.
     const advice = this.#retryFor
-      ? "the order may be accepted, so call again with the time that is left, or cancel the order"
+      ? "the request may be accepted, so call again with the time that is left; an order can also be cancelled"
       : "make the same call again later";
     return new OutcomeUnknown(`${reason}; ${advice}`, this.#lastProblem, this.attempts, options);
   }

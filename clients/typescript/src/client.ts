@@ -2,10 +2,11 @@
 import { Call, type Outgoing } from "./call.js";
 import { cancelOrder, ensure } from "./ensure.js";
 import { OutcomeUnknown } from "./errors.js";
-import { Intents } from "./intents.js";
+import { Intents, type Manner, type Reply } from "./intents.js";
 import { isBooking, isReservation, type Booking, type ChangeReservation, type NewReservation, type Reservation } from "./models.js";
 import { reservationPath } from "./outcome.js";
-import { display, displayWithoutPassword, readSettings, type ClientOptions, type Settings } from "./settings.js";
+import { readRetryFor, type HandOverOptions } from "./retry-for.js";
+import { displayWithoutPassword, readSettings, type ClientOptions, type Settings } from "./settings.js";
 import type { AnyStore } from "./store.js";
 
 /**
@@ -68,17 +69,15 @@ export class Client {
    * @param options `retryFor`: milliseconds from now after which no booking is sent for the order. It can only shorten the server's
    *   limit. It also limits this call, and below 1000 nothing is sent. When you call again, pass the time that is left.
    */
-  async handOver(reference: string, reservation: NewReservation, options: { retryFor?: number | undefined } = {}): Promise<Answer> {
-    // A bare number would otherwise mean no limit, and book late.
-    if (typeof options !== "object") throw new TypeError(`options must be an object such as { retryFor }, not ${display(options)}`);
-    return ensure(this.#settings, reference, reservation, { retryFor: options.retryFor });
+  async handOver(reference: string, reservation: NewReservation, options: HandOverOptions = {}): Promise<Answer> {
+    return ensure(this.#settings, reference, reservation, { retryFor: readRetryFor(options) });
   }
 
   /**
    * Cancels an order by its number, also while its outcome is unknown. It needs no store.
    *
    * When it returns, the order has no active booking, and `ensure` will never make one.
-   * A later `create` or `resume` of this intent can still book, so stop those first.
+   * Neither will `create` or `resume`, if they send this number as `client_reference`.
    * Throws `Rejected` if the booking system refuses: the booking then stays active.
    * After `OutcomeUnknown`, make the same call again.
    */
@@ -96,7 +95,7 @@ export class Client {
     // The server treats an absent member and null as the same request.
     const members = Object.entries(reservation).filter(([, value]) => value !== null);
     const request = { if_match: null, body: Object.fromEntries(members) as NewReservation };
-    return this.#intents.send(intent, "POST", "/reservations", request, options.respondAsync);
+    return this.#intents.send(intent, "POST", "/reservations", request, { respondAsync: options.respondAsync });
   }
 
   /**
@@ -105,8 +104,20 @@ export class Client {
    * @param ifMatch the ETag of the version that the change is based on
    */
   async change(intent: string, id: string, change: ChangeReservation, ifMatch: string): Promise<Answer> {
-    new Headers({ "If-Match": ifMatch }); // throws before anything is stored
-    return this.#intents.send(intent, "PATCH", reservationPath(id), { if_match: ifMatch, body: change });
+    return this.#change(intent, id, change, ifMatch, {});
+  }
+
+  /**
+   * Like `change`, but returns `undefined` as soon as the server has accepted the change. The server then makes it in the background.
+   *
+   * The intent stays unfinished until a repeated call, `change` or `resume` gets the outcome.
+   *
+   * @param options `retryFor`: milliseconds from now after which the change is not sent to the booking system, not even by `resume`.
+   *   It also limits this call. When you call again, pass the time that is left: below 1000, the call only fetches the outcome.
+   */
+  async handOverChange(intent: string, id: string, change: ChangeReservation, ifMatch: string, options: HandOverOptions = {}): Promise<Answer | undefined> {
+    const reply = await this.#change(intent, id, change, ifMatch, { handOver: true, retryFor: readRetryFor(options) });
+    return reply.accepted ? undefined : reply;
   }
 
   /** Cancels a reservation. It needs no intent, because cancelling twice has no further effect. */
@@ -151,13 +162,13 @@ export class Client {
     return this.#intents.lookUp(intent);
   }
 
-  /** The intents without a final response. */
+  /** The intents without a final response, oldest first. A change that got 412 is not among them. */
   async unfinished(): Promise<string[]> {
     return this.#intents.unfinished();
   }
 
   /**
-   * Continues all unfinished intents, one after the other, with their stored requests. Call it after a start:
+   * Continues all unfinished intents, oldest first, with their stored requests. Call it after a start:
    *
    *     for await (const { intent, answer, error } of client.resume((intent) => orders.has(intent))) { ... }
    *
@@ -165,15 +176,21 @@ export class Client {
    *   An earlier attempt may still have booked it, so also call `cancelOrder`.
    */
   async *resume(wanted: (intent: string) => boolean | Promise<boolean>): AsyncGenerator<Resumed, void> {
+    const openChanges = new Map<string, string>();
     for (const intent of await this.#intents.unfinished()) {
       const isWanted = await wanted(intent);
       try {
-        const answer = await this.#intents.resume(intent, isWanted);
+        const answer = await this.#intents.resume(intent, isWanted, openChanges);
         if (answer !== undefined) yield { intent, answer };
       } catch (error) {
         yield { intent, error };
       }
     }
+  }
+
+  async #change(intent: string, id: string, change: ChangeReservation, ifMatch: string, manner: Manner): Promise<Reply> {
+    new Headers({ "If-Match": ifMatch }); // throws before anything is stored
+    return this.#intents.send(intent, "PATCH", reservationPath(id), { if_match: ifMatch, body: change }, manner);
   }
 
   async #settle<T>(outgoing: Outgoing<T>): Promise<{ reservation: T; etag: string | null; attempts: number }> {

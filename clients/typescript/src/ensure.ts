@@ -4,7 +4,7 @@ import type { Answer } from "./client.js";
 import { OutcomeUnknown, ReservationError } from "./errors.js";
 import { encode } from "./json.js";
 import { isReservation, type NewReservation, type Reservation } from "./models.js";
-import { RetryFor } from "./retry-for.js";
+import type { RetryFor } from "./retry-for.js";
 import { display, type Settings } from "./settings.js";
 
 /** @param handOver asks for a 202, and returns it */
@@ -12,7 +12,7 @@ export async function ensure(
   settings: Settings,
   reference: string,
   reservation: NewReservation,
-  handOver?: { retryFor: number | undefined },
+  handOver?: { retryFor: RetryFor | undefined },
 ): Promise<Answer> {
   check(reference);
   if ((reservation.client_reference ?? reference) !== reference) {
@@ -28,8 +28,7 @@ export async function ensure(
     ...(handOver ? { headers: { Prefer: "respond-async" }, also: [200, 202] } : { also: [200] }),
     isExpected: isReservation,
   };
-  const retryFor = handOver?.retryFor === undefined ? undefined : new RetryFor(handOver.retryFor);
-  const { done, attempts } = await settle(settings, reference, outgoing, retryFor);
+  const { done, attempts } = await settle(settings, reference, outgoing, handOver?.retryFor);
   const replayed = done.replayed || done.status === 200;
   return { reservation: done.body, etag: done.etag, replayed, attempts };
 }

@@ -47,15 +47,13 @@ export class FileStore implements Store {
     return unlessMissing(read(await this.#last(this.#digest(intent)), intent));
   }
 
-  /** Lists damaged records too, after the others. A file that does not name its own intent is listed by its path. */
+  /** Lists damaged records too. A file that does not name its own intent is listed by its path. */
   async unfinished(): Promise<string[]> {
     const names = (await unlessMissing(readdir(this.#folder))) ?? [];
     const digests = new Set(names.flatMap((name) => RECORD.exec(name)?.[1] ?? []));
     const found = [];
     for (const digest of digests) found.push(await this.#look((await this.#last(digest)).path));
-    const open = found.filter(({ record }) => record?.state !== "final");
-    const begun = ({ record }: { record?: IntentRecord }) => record?.created_at_ms ?? Number.MAX_VALUE;
-    return open.sort((a, b) => begun(a) - begun(b)).map(({ name }) => name);
+    return found.filter(({ record }) => record?.state !== "final").map(({ name }) => name);
   }
 
   /** Returns the name of the intent, and its record unless it is damaged. */

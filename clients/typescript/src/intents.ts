@@ -8,9 +8,22 @@ import { isReservation, type Reservation } from "./models.js";
 import { askForKey, findByReference, findOutcome, knows, pathToLookAt, readOutcome } from "./outcome.js";
 import { isSame, referenceOf, respelled, spellings, withReference } from "./request.js";
 import { Inconclusive, type Success } from "./response.js";
+import { RetryFor } from "./retry-for.js";
 import { isOld, isRecent, Server, type ServerFacts } from "./server.js";
 import type { Settings } from "./settings.js";
-import { check, type AnyStore, type IntentRecord, type SavedAnswer, type SavedRequest } from "./store.js";
+import { check, isUnsent, type AnyStore, type IntentRecord, type SavedAnswer, type SavedRequest } from "./store.js";
+import { isGivenUp, nextTimeUs, oldestFirst, renewed, type Listed } from "./unfinished.js";
+
+/** How one call sends the request of an intent. */
+export interface Manner {
+  respondAsync?: boolean | undefined;
+  /** A 202 ends the call. */
+  handOver?: boolean;
+  retryFor?: RetryFor | undefined;
+}
+
+/** With `accepted`, it is the 202 of a change. Its reservation has the old values, so no caller gets it. */
+export type Reply = Answer & { accepted?: true };
 
 /** One call of the program that continues an intent. */
 interface Task {
@@ -22,8 +35,12 @@ interface Task {
   ready: ServerFacts | undefined;
   /** No attempt so far can have been accepted. */
   isFresh: boolean;
+  /** `retryFor` had run out when the call began. */
+  isLate: boolean;
 }
 
+// The server may know a key that it has not accepted. Its 202 must not give that change a new deadline.
+const LATE = "respond-async, retry-for=1";
 const REPEAT_IT = "which may have taken effect; repeat that request, because a new intent could book twice";
 const REPLACE_IT =
   "If it booked this same order with another item or name, cancel that reservation by its id, " +
@@ -44,14 +61,15 @@ export class Intents {
     this.#token = fingerprint(settings.token);
   }
 
-  /** Sends the request under the intent's key until its outcome is final. */
-  async send(intent: string, method: string, path: string, request: SavedRequest, respondAsync = false): Promise<Answer> {
+  /** Sends the request under the intent's key until its outcome is final, or it is handed over. */
+  async send(intent: string, method: string, path: string, request: SavedRequest, manner: Manner): Promise<Reply> {
     // An order without a number would share its booking with the next one.
     if (typeof intent !== "string" || intent === "") throw new TypeError(`intent must be a text, such as "order-17", not ${JSON.stringify(intent)}`);
     return named(intent, async () => {
+      const times = { begun_at_us: nextTimeUs(), retry_until_ms: manner.retryFor?.untilMs() ?? null };
       intent = await this.#storedName(intent);
       const key = createKey();
-      const draft: IntentRecord = { intent, key, created_at_ms: 0, method, path, request, replaced: [], state: "correctable", answer: null };
+      const draft: IntentRecord = { intent, key, created_at_ms: 0, method, path, request, replaced: [], state: "correctable", answer: null, ...times };
       // Fails before anything is stored if the request is not valid JSON. Also drops undefined members, as stores do.
       const unsent = check(intent, JSON.parse(encode(draft)));
       const wanted = unsent.request;
@@ -62,23 +80,42 @@ export class Intents {
       if (record.method !== method || record.path.toLowerCase() !== path.toLowerCase()) {
         throw new IntentMismatch(`this intent was started with another operation, ${REPEAT_IT}`);
       }
-      return this.#settle(new Call(this.#settings), record, wanted, { ready: record.key === key ? facts : undefined, respondAsync });
+      if (record.state !== "correctable") checkIsSame(record, wanted);
+      const latest = renewed(record, wanted, times.retry_until_ms);
+      return this.#settle(latest === record ? record : await this.#save(latest), wanted, record.key === key ? facts : undefined, manner);
     });
   }
 
-  /** Continues a wanted intent with its stored request. Returns `undefined` if there is no such intent. */
-  async resume(intent: string, isWanted: boolean): Promise<Answer | undefined> {
+  /**
+   * Continues a wanted intent with its stored request. Returns `undefined` if there is no such intent.
+   *
+   * @param openChanges the open change of each version of a reservation. A later change of that version would leave it only a 412.
+   */
+  async resume(intent: string, isWanted: boolean, openChanges: Map<string, string>): Promise<Answer | undefined> {
     return named(intent, async () => {
       // Throws for a damaged record, wanted or not: the program may not know the name under which it is listed.
       const record = await this.#find(intent);
       if (record === undefined || !isWanted) return undefined;
-      return this.#settle(new Call(this.#settings), record, record.request, { ready: undefined, respondAsync: false });
+      const version = `${record.path.toLowerCase()} ${record.request.if_match}`;
+      const earlier = openChanges.get(version);
+      if (earlier !== undefined) throw new OutcomeUnknown(`this change waits for the outcome of intent ${JSON.stringify(earlier)}; resume again later`);
+      const until = record.retry_until_ms;
+      try {
+        return await this.#settle(record, record.request, undefined, { retryFor: until ? new RetryFor(until - Date.now()) : undefined });
+      } catch (error) {
+        if (error instanceof OutcomeUnknown && record.method === "PATCH" && !isGivenUp(await this.#find(intent))) openChanges.set(version, intent);
+        throw error;
+      }
     });
   }
 
+  /** The client sorts and filters, so that a store of the caller needs neither. */
   async unfinished(): Promise<string[]> {
     if (!this.#store.unfinished) throw new TypeError("the store has no method unfinished");
-    return this.#store.unfinished();
+    const listed: Listed[] = [];
+    // `resume` reports a record that cannot be read.
+    for (const intent of await this.#store.unfinished()) listed.push([intent, await this.#find(intent).catch(() => undefined)]);
+    return oldestFirst(listed);
   }
 
   async lookUp(intent: string): Promise<Answer | undefined> {
@@ -107,15 +144,20 @@ export class Intents {
     if (status === "confirmed" || status === "cancelled") this.#witness = id;
   }
 
-  async #settle(call: Call, record: IntentRecord, wanted: SavedRequest, options: { ready: ServerFacts | undefined; respondAsync: boolean }): Promise<Answer> {
-    if (record.state !== "correctable") checkIsSame(record, wanted);
-    if (record.answer !== null) return finish(record.answer, false, 0);
+  async #settle(record: IntentRecord, wanted: SavedRequest, ready: ServerFacts | undefined, manner: Manner): Promise<Reply> {
+    if (record.answer !== null) {
+      checkIsSame(record, wanted);
+      return finish(record.answer, false, 0);
+    }
     this.#expectPolicy(record);
-    const task = { call, record, wanted, ready: options.ready, isFresh: options.ready !== undefined || record.state === "correctable" };
+    const isLate = manner.retryFor !== undefined && manner.retryFor.secondsLeft() < 1;
+    const call = new Call(this.#settings, isLate ? undefined : manner.retryFor);
+    const task = { call, record, wanted, ready, isFresh: ready !== undefined || record.state === "correctable", isLate };
     const outgoing: Outgoing<Reservation> = {
       method: record.method,
       path: record.path.toLowerCase(), // one request, however the id was typed
-      headers: options.respondAsync ? { Prefer: "respond-async" } : {},
+      headers: isLate ? { Prefer: LATE } : manner.respondAsync || manner.handOver ? { Prefer: "respond-async" } : {},
+      also: manner.handOver ? [202] : [],
       success: record.method === "POST" ? 201 : 200,
       isExpected: isReservation,
     };
@@ -129,14 +171,26 @@ export class Intents {
     });
   }
 
+  /** After `retryFor`, only a server that has the key may get the request. It can drop the key between two attempts. */
+  async #giveUpUnlessKnown(task: Task): Promise<void> {
+    const { call, record } = task;
+    if ((await askForKey(call, record)) !== undefined) return;
+    // With another limit, the caller has asked again meanwhile.
+    if ((await this.#current(task)).retry_until_ms === record.retry_until_ms) {
+      await this.#save({ ...record, state: "correctable", given_up: true, lost: record.lost || record.state === "open" });
+    }
+    throw new OutcomeUnknown("retryFor has run out, and the server does not know this change; read the reservation", undefined, call.attempts);
+  }
+
   /** A request with our reference shows that the policy could be read. */
   #expectPolicy(record: IntentRecord): void {
     if (!isUnsent(record) && referenceOf(record.request) === record.intent) this.#server.expectPolicy();
   }
 
   /** Sends the request once, after making sure that it cannot book twice. */
-  async #attempt(task: Task, outgoing: Outgoing<Reservation>): Promise<Answer> {
+  async #attempt(task: Task, outgoing: Outgoing<Reservation>): Promise<Reply> {
     const { call } = task;
+    if (task.isLate) await this.#giveUpUnlessKnown(task);
     // After a sleep, another process may have continued the intent long ago.
     if (task.ready === undefined || !isRecent(task.ready)) {
       const facts = await this.#server.ask(call);
@@ -157,6 +211,7 @@ export class Intents {
       task.isFresh = false;
       throw error;
     }
+    if (done.status === 202) return { reservation: done.body, etag: done.etag, replayed: false, attempts: call.attempts, accepted: true };
     return this.#conclude(task, { status: done.status, etag: done.etag, body: done.body }, done.replayed);
   }
 
@@ -190,7 +245,7 @@ export class Intents {
       const next = respelled(request, wanted);
       return next === request ? record : { ...record, request: next };
     }
-    const opened = { ...record, state: "open" as const, ...(await this.#identity()) };
+    const opened = { ...record, state: "open" as const, given_up: false, ...(await this.#identity()) };
     if (isUnsent(record)) return { ...opened, request: withReference(intent, wanted, facts), created_at_ms: Math.floor(facts.now) };
     if (isSame(intent, request, wanted)) return { ...opened, request: respelled(request, wanted) };
     return { ...opened, request: withReference(intent, wanted, facts), replaced: [...replaced, request] };
@@ -232,6 +287,11 @@ export class Intents {
       const request = record.replaced.at(-1) ?? record.request;
       const restored = { ...record, request, replaced: record.replaced.slice(0, -1), state: "correctable" as const };
       return this.#finishStored(task, await this.#save(restored), error);
+    }
+    if (error.code === "version-stale") {
+      if (!isSame(record.intent, current.request, record.request)) throw error; // another call has corrected it meanwhile
+      // The server has no such key, and a version never returns. So no earlier attempt can still take effect.
+      return this.#finishStored(task, await this.#save({ ...record, state: "correctable", given_up: true }), error);
     }
     if (error instanceof NeedsCorrection && task.isFresh) {
       return this.#finishStored(task, await this.#save({ ...record, state: "correctable" }), error);
@@ -301,10 +361,6 @@ async function named<T>(intent: string, work: () => Promise<T>): Promise<T> {
   } catch (error) {
     throw error instanceof ReservationError ? error.withIntent(intent) : error;
   }
-}
-
-function isUnsent({ state, created_at_ms }: IntentRecord): boolean {
-  return state === "correctable" && created_at_ms === 0;
 }
 
 function checkIsSame({ intent, request }: IntentRecord, wanted: SavedRequest): void {

@@ -48,6 +48,12 @@ export interface IntentRecord {
   witness?: string | null;
   /** True if an attempt got no response and the server did not know its key. It may still arrive, and book. */
   lost?: boolean;
+  /** The client's time when the intent began, in microseconds. It orders the intents. Records up to 0.19.0 have none. */
+  begun_at_us?: number;
+  /** The client's time at which the `retryFor` of a change ends. */
+  retry_until_ms?: number | null;
+  /** True if `resume` must not send the change: it got 412, or its `retryFor` ended before the server accepted it. */
+  given_up?: boolean;
 }
 
 /**
@@ -135,6 +141,9 @@ function invalidMember(intent: string, value: Record<string, unknown>): string |
     answer: state === "final" ? isAnswer(answer) : answer === null,
     token: isTextOrNull(value["token"] ?? null),
     witness: isTextOrNull(value["witness"] ?? null),
+    begun_at_us: Number.isInteger(value["begun_at_us"] ?? 0),
+    retry_until_ms: Number.isInteger(value["retry_until_ms"] ?? 0),
+    given_up: typeof (value["given_up"] ?? false) === "boolean",
   };
   const wrong = Object.entries(right).find(([, isRight]) => !isRight);
   return wrong && `its member ${wrong[0]} is missing or wrong`;
@@ -148,4 +157,8 @@ function isAnswer(value: unknown): boolean {
   if (!isObject(value) || !Number.isInteger(value["status"]) || !isTextOrNull(value["etag"])) return false;
   const body = value["body"];
   return Number(value["status"]) < 400 ? isReservation(body) : isProblem(body) && body.retry === "never";
+}
+
+export function isUnsent({ state, created_at_ms }: IntentRecord): boolean {
+  return state === "correctable" && created_at_ms === 0;
 }

@@ -299,3 +299,13 @@ test("the final record of another program stays, and nothing is sent", async () 
   assert.equal((await new Client("http://shop.test", store, options).create("order", ROOM)).reservation.id, MADE.id);
   assert.deepEqual([server.seen, (await store.find("order"))?.state], [[], "final"]);
 });
+
+test("the client sorts a store's intents although they began in one millisecond", async (t) => {
+  const store = new MemoryStore();
+  const list = store.unfinished.bind(store);
+  store.unfinished = async () => (await list()).sort();
+  const client = new Client("http://shop.test", store, { deadline: 0 });
+  t.mock.timers.enable({ apis: ["Date"], now: Date.now() });
+  for (const intent of "cab") await assert.rejects(client.create(intent, ROOM), /deadline/);
+  assert.deepEqual(await client.unfinished(), [..."cab"]);
+});

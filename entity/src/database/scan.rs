@@ -161,6 +161,16 @@ impl TableScan {
         Self { end: &END_OF_RESERVATIONS, ..Self::keys(db, select, values) }
     }
 
+    /// Begins just below this id or reference.
+    pub(crate) fn below(self, id: String) -> Self {
+        Self { below: Some(id), ..self }
+    }
+
+    /// Whether the batches so far have covered every row down to this id or reference.
+    pub(crate) fn has_passed(&self, id: &str) -> bool {
+        self.below.as_deref().is_none_or(|below| below <= id)
+    }
+
     pub(crate) async fn next(&mut self) -> Result<Option<Vec<QueryResult>>, StoreError> {
         Ok(self.next_while_running(|| ()).await?.0)
     }

@@ -23,6 +23,8 @@ use crate::tables::idempotency_key::{Column, Entity};
 pub struct KeyFilter {
     /// Only keys whose stored response is a refusal.
     pub only_refused: bool,
+    /// Only keys whose caller got a 202.
+    pub only_accepted: bool,
     pub state: Option<KeyState>,
     pub account: Option<String>,
     /// Only keys that were first claimed at least this long ago.
@@ -104,6 +106,13 @@ statement!(BACKLOG as Sql, {
         ),
     )
 });
+
+// It leaves out the keys that `BACKLOG` counts as stale.
+statement!(
+    COUNT_QUEUED = "count queued requests",
+    "SELECT count(*) FROM idempotency_key WHERE {INDEXED_UNSENT} \
+     AND (lease_until_ms <= {{now}} AND unsent_failed_at_ms IS NULL) IS NOT TRUE"
+);
 
 // UNION ALL lets each state use its own partial index.
 statement!(FOR_A_PERSON as Sql, {
@@ -294,6 +303,7 @@ impl Keys {
             .add_option(filter.state.map(|state| Column::State.into_expr().eq(sql_literal(&state))))
             .add_option(filter.account.as_ref().map(|account| Column::Account.eq(account)))
             .add_option(filter.only_refused.then(|| Column::AnswerStatus.eq(422)))
+            .add_option(filter.only_accepted.then(|| Column::AcceptedAtMs.is_not_null()))
             .add_option(
                 filter
                     .older_than_ms
@@ -312,7 +322,10 @@ impl Keys {
         // Completed keys have no index for these filters, so such a list must queue with the other
         // scans.
         let may_scan = matches!(filter.state, None | Some(KeyState::Completed))
-            && (filter.account.is_some() || filter.older_than_ms.is_some() || filter.only_refused);
+            && (filter.account.is_some()
+                || filter.older_than_ms.is_some()
+                || filter.only_refused
+                || filter.only_accepted);
         if may_scan { self.db.with_scan_permit(read).await } else { read.await }
     }
 
@@ -371,6 +384,12 @@ impl Keys {
             .map(|row| Backlog::from_query_result(row, ""))
             .transpose()?
             .unwrap_or_default())
+    }
+
+    /// Counts the keys in progress that wait for the booking system, and have no stale lease.
+    pub async fn count_queued(&self) -> Result<i64, StoreError> {
+        let row = self.db.read(&COUNT_QUEUED, Vec::new()).await?.pop();
+        Ok(row.map(|row| row.try_get_by_index(0)).transpose()?.unwrap_or_default())
     }
 
     /// Like [`Backlog::oldest_unknown_ms`], but leaves out a key that only waits for the end of its

@@ -5,7 +5,7 @@ use super::Keys;
 use crate::database::StoreError;
 use crate::database::scan::{TableScan, keys_without_reservation_sql};
 use crate::database::sql::{Sql, guard, statement};
-use crate::tables::reservation::DURATION_WITHOUT_END_US;
+use crate::tables::reservation::has_not_ended_sql;
 
 // A released key gets its expiry from its final check.
 statement!(RELEASED as Sql, {
@@ -23,10 +23,9 @@ statement!(REFUSED as Sql, {
 statement!(
     CANCELLED = "scan cancelled reservations",
     "SELECT id FROM reservation WHERE id{{by_bytes}} >= $1 AND id{{by_bytes}} < $2 AND {} \
-     AND updated_at_ms > {{now}} - $3 \
-     AND (coalesce(ends_at_us, starts_at_us + {DURATION_WITHOUT_END_US}) <= {{now}} * 1000) \
-     IS NOT TRUE",
-    guard("status = 'cancelled'")
+     AND updated_at_ms > {{now}} - $3 AND {}",
+    guard("status = 'cancelled'"),
+    has_not_ended_sql()
 );
 
 impl Keys {

@@ -44,6 +44,16 @@ pub async fn succeeded(db: &Database, job: &str, worker: &str) -> Result<(), Sto
     db.execute(&SUCCEEDED, vec![job.into(), worker.into()]).await.map(|_| ())
 }
 
+statement!(FORGET = "forget job run", "DELETE FROM job_run WHERE job = $1");
+
+/// Forgets a job that is switched off, so that no alert waits for its next success.
+pub async fn forget(db: &Database, job: &str) -> Result<(), StoreError> {
+    if all(db).await?.iter().all(|run| run.job != job) {
+        return Ok(());
+    }
+    db.execute(&FORGET, vec![job.into()]).await.map(drop)
+}
+
 /// Returns the last success of every job that ever succeeded.
 pub async fn all(db: &Database) -> Result<Vec<LastSuccess>, StoreError> {
     let age = db.now().sub(Expr::col(Column::LastSuccessMs));

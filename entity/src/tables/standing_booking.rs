@@ -64,7 +64,7 @@ impl UncancelledBooking {
 }
 
 /// A column of the row's reservation. With a join, PostgreSQL might begin with the reservations.
-fn reservation_column(column: &str) -> String {
+pub(super) fn reservation_column(column: &str) -> String {
     format!("(SELECT {column} FROM reservation WHERE id{{by_bytes}} = reservation_id)")
 }
 

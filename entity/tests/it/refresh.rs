@@ -7,6 +7,8 @@ use entity::lifecycle::{
     Caller, ClaimMode, ClaimResult, NextRecheck, Precondition, ReservationEffect,
 };
 use entity::tables::operator_action::OperatorAction;
+use entity::tables::refresh_finding::{self, FindingKind};
+use entity::tables::refresh_run::ClaimedRun;
 use entity::tables::reservation::{self, Reservation, Status};
 use entity::tables::webhook::{self, EventFilter};
 use sea_orm::{ConnectionTrait as _, TransactionTrait as _};
@@ -18,7 +20,9 @@ use crate::support::{
 
 crate::on_both_databases![
     a_refresh_cancels_only_the_version_that_it_saw_while_no_change_is_in_flight,
-    a_cancellation_and_a_refresh_exclude_each_other
+    a_cancellation_and_a_refresh_exclude_each_other,
+    one_tick_of_the_refresh_job_has_one_run,
+    a_finding_is_stored_only_for_the_version_that_was_compared
 ];
 
 fn action() -> OperatorAction {
@@ -122,4 +126,29 @@ async fn a_refresh_sees_the_claim_that_it_has_waited_for() {
     until_one_waits(&fresh).await;
     claim.commit().await.unwrap();
     assert!(!refresh.await.unwrap().unwrap());
+}
+
+/// A process whose clock is late ticks when the other one has finished.
+async fn one_tick_of_the_refresh_job_has_one_run(fresh: TestDatabase) {
+    let claim = async |tick| ClaimedRun::claim(&fresh.db, tick, LONG_MS).await.unwrap();
+    let first = claim(Some(7)).await.unwrap();
+    assert!(claim(Some(8)).await.is_none() && claim(None).await.is_none());
+    first.end().await.unwrap();
+    claim(None).await.expect("a run by hand").end().await.unwrap();
+    assert!(claim(Some(7)).await.is_none());
+
+    let stale = ClaimedRun::claim(&fresh.db, Some(8), -LONG_MS).await.unwrap().unwrap();
+    let next = claim(Some(9)).await.unwrap();
+    assert!(!stale.take_lookup(300).await.unwrap());
+    stale.end().await.unwrap();
+    assert!(next.take_lookup(300).await.unwrap() && claim(None).await.is_none());
+}
+
+async fn a_finding_is_stored_only_for_the_version_that_was_compared(fresh: TestDatabase) {
+    let seen = confirmed(&fresh).await;
+    for (version, listed) in [(seen.version - 1, 0), (seen.version, 1)] {
+        let finding = FindingKind::BookingNotFound.into();
+        refresh_finding::store(&fresh.db, &seen.id, version, finding).await.unwrap();
+        assert_eq!(refresh_finding::count(&fresh.db).await.unwrap(), listed);
+    }
 }

@@ -57,6 +57,8 @@ async fn every_table_has_an_entity_with_all_its_columns(fresh: TestDatabase) {
         columns_of(operator_action::Entity),
         columns_of(origin_change::Entity),
         columns_of(origin_period::Entity),
+        columns_of(refresh_finding::Entity),
+        columns_of(refresh_run::Entity),
         columns_of(reservation::Entity),
         columns_of(server_settings::Entity),
         columns_of(standing_booking::Entity),

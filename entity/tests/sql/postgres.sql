@@ -919,6 +919,13 @@ SELECT (SELECT count(*) FROM idempotency_key
   AND waiting_key.reference = idempotency_key.reference) IS NULL)) AS oldest_unknown_ms, (SELECT (date_part('epoch', statement_timestamp()) * 1000)::bigint - min(expires_at_ms) FROM idempotency_key
   WHERE expires_at_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint) AS oldest_expired_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms;
 
+-- entity::lifecycle::read::COUNT_QUEUED
+SELECT count(*) FROM idempotency_key
+  WHERE unsent_attempt = attempt
+  AND (state = 'in_progress') IS TRUE
+  AND (lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND unsent_failed_at_ms IS NULL) IS NOT TRUE;
+
 -- entity::lifecycle::read::FIND
 SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, (date_part('epoch', statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = $1;
@@ -1590,6 +1597,10 @@ INSERT INTO failed_cancellation (reservation_id, after_action_ms, at_ms, cause, 
 SELECT reservation_id, after_action_ms, at_ms, cause, detail FROM failed_cancellation
   WHERE reservation_id = $1 ORDER BY at_ms;
 
+-- entity::tables::job_run::FORGET
+DELETE FROM job_run
+  WHERE job = $1;
+
 -- entity::tables::job_run::SUCCEEDED
 INSERT INTO job_run (job, last_success_ms, worker) VALUES ($1, (date_part('epoch', statement_timestamp()) * 1000)::bigint, $2)
   ON CONFLICT (job) DO UPDATE
@@ -1629,6 +1640,82 @@ INSERT INTO origin_period (began_at_ms, found_in_ms) VALUES ($1, $2)
   ON CONFLICT (began_at_ms) DO UPDATE
   SET found_in_ms = excluded.found_in_ms
   WHERE coalesce(origin_period.found_in_ms, -1) < excluded.found_in_ms;
+
+-- entity::tables::refresh_finding::COUNT
+SELECT count(*) FROM refresh_finding
+  WHERE listed_at_ms IS NOT NULL
+  AND (SELECT status FROM reservation
+  WHERE id COLLATE "C" = reservation_id) = CASE WHEN kind = 'cancelled_but_active' THEN 'cancelled' ELSE 'confirmed' END;
+
+-- entity::tables::refresh_finding::DELETE
+DELETE FROM refresh_finding
+  WHERE reservation_id = $1;
+
+-- entity::tables::refresh_finding::DELETE_OBSOLETE
+DELETE FROM refresh_finding
+  WHERE listed_at_ms IS NOT NULL
+  AND ((SELECT status FROM reservation
+  WHERE id COLLATE "C" = reservation_id) = CASE WHEN kind = 'cancelled_but_active' THEN 'cancelled' ELSE 'confirmed' END) IS NOT TRUE;
+
+-- entity::tables::refresh_finding::DISMISS
+UPDATE refresh_finding
+  SET listed_at_ms = NULL
+  WHERE reservation_id = $1
+  AND (listed_at_ms IS NOT NULL
+  AND (SELECT status FROM reservation
+  WHERE id COLLATE "C" = reservation_id) = CASE WHEN kind = 'cancelled_but_active' THEN 'cancelled' ELSE 'confirmed' END) IS TRUE
+  RETURNING kind;
+
+-- entity::tables::refresh_finding::FIND
+SELECT 1 FROM refresh_finding
+  WHERE reservation_id = $1;
+
+-- entity::tables::refresh_finding::LIST
+SELECT reservation_id, kind, fields, listed_at_ms, (SELECT account FROM reservation
+  WHERE id COLLATE "C" = reservation_id) AS account, (SELECT client_reference FROM reservation
+  WHERE id COLLATE "C" = reservation_id) AS client_reference, (SELECT item_code FROM reservation
+  WHERE id COLLATE "C" = reservation_id) AS item_code FROM refresh_finding
+  WHERE listed_at_ms IS NOT NULL
+  AND (SELECT status FROM reservation
+  WHERE id COLLATE "C" = reservation_id) = CASE WHEN kind = 'cancelled_but_active' THEN 'cancelled' ELSE 'confirmed' END ORDER BY listed_at_ms LIMIT $1;
+
+-- entity::tables::refresh_finding::STORE
+INSERT INTO refresh_finding (reservation_id, kind, fields, shown, listed_at_ms)
+  SELECT id, $3, $4, $5, (date_part('epoch', statement_timestamp()) * 1000)::bigint FROM reservation
+  WHERE id COLLATE "C" = $1
+  AND version = $2
+  ON CONFLICT (reservation_id) DO UPDATE
+  SET kind = excluded.kind, fields = excluded.fields, shown = excluded.shown, listed_at_ms = excluded.listed_at_ms
+  WHERE (refresh_finding.kind, refresh_finding.fields, refresh_finding.shown) <> (excluded.kind, excluded.fields, excluded.shown);
+
+-- entity::tables::refresh_run::CANDIDATES
+SELECT id FROM reservation
+  WHERE id COLLATE "C" >= $1
+  AND id COLLATE "C" < $2
+  AND ((coalesce(ends_at_us, starts_at_us + 86400000000) <= (date_part('epoch', statement_timestamp()) * 1000)::bigint * 1000) IS NOT TRUE
+  AND (status = 'confirmed' OR (updated_at_ms > (date_part('epoch', statement_timestamp()) * 1000)::bigint - $3
+  AND (SELECT 1 FROM operator_action
+  WHERE reference = reservation.id
+  AND said = 'refresh' LIMIT 1) IS NOT NULL))) IS TRUE;
+
+-- entity::tables::refresh_run::CLAIM
+INSERT INTO refresh_run (id, lookups, next_tick_ms, lease_token, lease_until_ms) VALUES (1, 0, $1, $2, (date_part('epoch', statement_timestamp()) * 1000)::bigint + $3)
+  ON CONFLICT (id) DO UPDATE
+  SET lookups = 0, next_tick_ms = coalesce(excluded.next_tick_ms, refresh_run.next_tick_ms), lease_token = excluded.lease_token, lease_until_ms = excluded.lease_until_ms
+  WHERE refresh_run.lease_until_ms <= (date_part('epoch', statement_timestamp()) * 1000)::bigint
+  AND (refresh_run.next_tick_ms = excluded.next_tick_ms) IS NOT TRUE
+  RETURNING below_id;
+
+-- entity::tables::refresh_run::END
+UPDATE refresh_run
+  SET below_id = $2, lease_until_ms = 0
+  WHERE lease_token = $1;
+
+-- entity::tables::refresh_run::TAKE_LOOKUP
+UPDATE refresh_run
+  SET lookups = lookups + 1, below_id = $2, lease_until_ms = (date_part('epoch', statement_timestamp()) * 1000)::bigint + $3
+  WHERE lease_token = $1
+  AND lookups < $4;
 
 -- entity::tables::reservation::BOOKING_IDS
 SELECT id, booking_id, status FROM reservation

@@ -197,6 +197,26 @@ CREATE TABLE origin_period (
 );
 CREATE UNIQUE INDEX origin_period_pkey ON origin_period USING btree (began_at_ms);
 
+CREATE TABLE refresh_finding (
+    reservation_id text COLLATE "C" NOT NULL,
+    kind text NOT NULL,
+    fields text NOT NULL,
+    shown text NOT NULL,
+    listed_at_ms bigint
+);
+CREATE INDEX refresh_finding_listed_idx ON refresh_finding USING btree (listed_at_ms) WHERE (listed_at_ms IS NOT NULL);
+CREATE UNIQUE INDEX refresh_finding_pkey ON refresh_finding USING btree (reservation_id);
+
+CREATE TABLE refresh_run (
+    id bigint NOT NULL,
+    below_id text,
+    lookups bigint NOT NULL,
+    next_tick_ms bigint,
+    lease_token text NOT NULL,
+    lease_until_ms bigint NOT NULL
+);
+CREATE UNIQUE INDEX refresh_run_pkey ON refresh_run USING btree (id);
+
 CREATE TABLE reservation (
     id text NOT NULL,
     account text NOT NULL,

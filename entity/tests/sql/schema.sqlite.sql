@@ -195,6 +195,25 @@ CREATE TABLE origin_period (
     confirmed_id text
 ) STRICT;
 
+CREATE TABLE refresh_finding (
+        reservation_id text  PRIMARY KEY NOT NULL,
+        kind           text NOT NULL,
+        fields         text NOT NULL,
+        shown          text NOT NULL,
+        listed_at_ms   integer
+    ) STRICT;
+CREATE INDEX refresh_finding_listed_idx ON refresh_finding (listed_at_ms)
+        WHERE listed_at_ms IS NOT NULL;
+
+CREATE TABLE refresh_run (
+        id             integer PRIMARY KEY NOT NULL,
+        below_id       text,
+        lookups        integer NOT NULL,
+        next_tick_ms   integer,
+        lease_token    text NOT NULL,
+        lease_until_ms integer NOT NULL
+    ) STRICT;
+
 CREATE TABLE reservation (
     id            text PRIMARY KEY NOT NULL,
     account       text NOT NULL,

@@ -229,6 +229,11 @@ impl LookupStamp {
         self.shows_write(history.changed_at_ms, lag_ms)
     }
 
+    /// Whether the refresh job may list a booking as not found. A search may not show a new one yet.
+    pub(crate) fn may_list_absence(self, history: &ChangeHistory, lag_ms: i64) -> bool {
+        self.shows_write(history.stored_at_ms, lag_ms)
+    }
+
     /// Whether the result tells if a released key or a cancelled reservation has an active booking.
     /// A copy from the in-flight window of the last call may show one that is gone.
     pub(crate) fn may_judge_orphan(self, called_at_ms: Option<i64>, window_ms: i64) -> bool {
@@ -399,6 +404,7 @@ mod tests {
             ("a difference", &|it| it.may_report_difference(&history), [0, 1, 2, 4, 9, 91]),
             ("refresh", &|it| it.may_refresh(70_000), [0, 0, 0, 0, 0, NEVER]),
             ("follow staff", &|it| it.may_store_staff_changes(&history, 60_000), [60, 61, 62, 64, 69, 151]),
+            ("list as absent", &|it| it.may_list_absence(&history, 60_000), [60, 61, 62, 64, 69, 151]),
             ("an orphan", &|it| it.may_judge_orphan(Some(0), 70_000), [0, 0, 72, 74, 79, NEVER]),
             ("cancel here", &|it| it.may_cancel_locally(&history, 60_000), [60, 61, 62, 64, 69, 151]),
             ("tell an operator", &|it| it.may_show_to_operator(), UNCACHED),

@@ -36,10 +36,40 @@ pub struct Refusal {
     pub words: Option<String>,
 }
 
-impl Refusal {
-    /// Only these words tell a stored withdrawal from another refusal, so they must not change.
-    pub(crate) const WITHDRAWN_DETAIL: &str = "The reservation was cancelled before it was booked.";
+/// The `reason` of a request that was cancelled before it took effect.
+pub(crate) const CANCELLED: &str = "cancelled";
+/// The `reason` of an accepted request that was given up at its deadline.
+pub(crate) const DEADLINE: &str = "deadline";
 
+// Only these words tell our own refusals from others once they are stored, so they must not change.
+const WITHDRAWN: &str = "The reservation was cancelled before it was booked.";
+const CHANGE_WITHDRAWN: &str = "A request to cancel the reservation withdrew this change.";
+const CHANGE_OVERDUE: &str = "This change did not reach the booking system by its deadline";
+
+/// Reads why a stored refusal was made. Its `reason` has only the words of the booking system.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct RefusalBody {
+    pub(crate) detail: String,
+    reason: Option<String>,
+    pub(crate) reason_text: Option<String>,
+}
+
+impl RefusalBody {
+    pub(crate) fn parse(body: &[u8]) -> Self {
+        serde_json::from_slice(body).unwrap_or_default()
+    }
+
+    /// Returns a [`Reason`], [`CANCELLED`] or [`DEADLINE`], if it is known.
+    pub(crate) fn reason(&self) -> Option<&str> {
+        let own =
+            [(WITHDRAWN, CANCELLED), (CHANGE_WITHDRAWN, CANCELLED), (CHANGE_OVERDUE, DEADLINE)];
+        let own = own.into_iter().find(|(words, _)| self.detail.starts_with(words));
+        own.map(|(_, reason)| reason).or(self.reason.as_deref())
+    }
+}
+
+impl Refusal {
     pub const fn with_status(status: u16) -> Self {
         Self { status: Some(status), detail: None, reason: None, reason_text: None, words: None }
     }
@@ -64,13 +94,20 @@ impl Refusal {
 
     /// An accepted change was not sent by its deadline.
     pub(crate) fn overdue() -> Self {
-        let detail = "This change did not reach the booking system by its deadline, so the \
-                      reservation is unchanged. If you still want it, send it under a new key.";
-        Self { detail: Some(detail.into()), ..Self::default() }
+        let detail = format!(
+            "{CHANGE_OVERDUE}, so the reservation is unchanged. If you still want it, send it under \
+             a new key."
+        );
+        Self { detail: Some(detail), ..Self::default() }
     }
 
     pub(crate) fn withdrawn() -> Self {
-        let detail = Some(Self::WITHDRAWN_DETAIL.into());
+        Self { detail: Some(WITHDRAWN.into()), ..Self::default() }
+    }
+
+    /// It does not say that the reservation is cancelled, because the cancellation can still fail.
+    pub(crate) fn change_withdrawn() -> Self {
+        let detail = Some(format!("{CHANGE_WITHDRAWN} Nothing was changed."));
         Self { detail, ..Self::default() }
     }
 

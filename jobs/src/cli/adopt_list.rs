@@ -13,11 +13,11 @@ use entity::tables::reservation::Reservation;
 use program::terminal::{print_warning, printable, show, show_progress};
 
 use super::adopt::warn_of_unknown_account;
-use super::outage::{MAX_TRIES, OutageDetector};
 use super::{list_file, operator_name};
 use crate::config::account;
 use crate::operator::adoption::{Adopted, Adopter, Adoption, AdoptionError, Correction};
 use crate::operator::booking_list::{self, ListContext, ListedReservation, read_reservations};
+use crate::operator::outage::{MAX_TRIES, OutageDetector};
 use crate::operator::{Operator, OperatorError};
 
 #[derive(Debug, clap::Args)]

@@ -13,13 +13,15 @@ use crate::operator::attention::{AttentionEntry, AttentionList, DismissibleKind}
 #[derive(Debug, Subcommand)]
 pub enum AttentionCommand {
     /// List the bookings that could not be cancelled, the requests with a 202 that keep failing or
-    /// were given up, the keys that do not settle, and the webhooks that a move has disabled
+    /// were given up, the keys that do not settle, the webhooks that a move has disabled, and what
+    /// the refresh job has found
     List,
-    /// Remove a failed cancellation or a dropped request from the list
+    /// Remove a failed cancellation, a dropped request or a finding from the list
     Dismiss {
         /// The ID that the list shows
         id: String,
-        /// The KIND that the list shows. Without it, a cancellation goes before a dropped request
+        /// The KIND that the list shows. Without it, a cancellation goes before a dropped request, and a
+        /// finding last
         #[arg(long)]
         kind: Option<DismissibleKind>,
         #[command(flatten)]

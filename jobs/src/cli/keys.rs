@@ -150,7 +150,7 @@ pub(crate) async fn run(
                 older_than_ms,
                 after,
                 limit: limit.saturating_add(1),
-                only_refused: false,
+                ..KeyFilter::default()
             };
             let mut keys = operator.keys.list(&filter).await?;
             if keys.len() as u64 > *limit {

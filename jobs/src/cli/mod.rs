@@ -18,7 +18,6 @@ mod named_key;
 pub mod octo;
 mod once;
 mod orphan_advice;
-mod outage;
 mod park;
 pub mod person;
 mod programs;

@@ -1,4 +1,4 @@
-//! The lines in which `bookings refresh` reports an orphan. Cron mails them, so they name no guest.
+//! The lines in which `bookings refresh` reports an orphan. Cron may mail them, so they name no guest.
 
 use crate::operator::orphans::{GoneAs, Orphan, OrphanedBooking};
 

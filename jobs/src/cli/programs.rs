@@ -11,16 +11,16 @@ use program::terminal::print_error;
 
 use super::{Command, Settings, run_jobs, uses_setting};
 use crate::config::{BookingArgs, DatabaseArgs, KeyArgs, ScheduleArgs};
-use crate::scheduled::scheduler::{CLEANUP, RELEASE, WEBHOOKS};
+use crate::scheduled::scheduler::{CLEANUP, REFRESH, RELEASE, WEBHOOKS};
 
-/// Runs the scheduled jobs without the API: releases stale leases, deletes expired keys and
-/// delivers webhooks
+/// Runs the scheduled jobs without the API: releases stale leases, deletes expired keys, delivers
+/// webhooks and refreshes reservations
 #[derive(Parser)]
 #[command(version)]
 pub(super) struct Arguments {
     #[command(subcommand)]
     command: Option<Command>,
-    /// Run each scheduled job once, say what it did, and exit with status 0 if all succeeded
+    /// Run each job but the refresh once, say what it did, and exit with status 0 if all succeeded
     #[arg(long)]
     pub(super) once: bool,
     /// With --once: run only this job
@@ -47,6 +47,8 @@ pub(super) enum JobName {
     Cleanup,
     #[value(alias = WEBHOOKS)]
     Webhooks,
+    #[value(alias = REFRESH)]
+    Refresh,
 }
 
 /// Runs the program `jobs`.

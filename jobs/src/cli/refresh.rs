@@ -3,14 +3,16 @@
 use std::collections::BTreeMap;
 use std::error::Error;
 
+use entity::tables::refresh_finding;
 use entity::tables::reservation::{self, Reservation};
 use program::terminal::{print_warning, printable, show, show_progress};
 
-use super::outage::{MAX_TRIES, OutageDetector};
 use super::{operator_name, orphan_advice};
 use crate::booking::Unknown;
 use crate::operator::orphans::{GoneAs, OrphanLookup};
-use crate::operator::refresh::{RefreshOptions, RefreshOutcome, RefreshReport, Refresher};
+use crate::operator::outage::{MAX_TRIES, OutageDetector};
+use crate::operator::refresh::{RefreshOptions, Refresher};
+use crate::operator::refresh_counts::{RefreshCounts, remark_on_rest};
 use crate::operator::{Operator, OperatorError};
 
 const PAGE_SIZE: u64 = 100;
@@ -23,21 +25,6 @@ pub struct Refresh {
     /// Also copy the quantity, the times and the id that the booking system shows
     #[arg(long)]
     follow_changes: bool,
-}
-
-#[derive(Debug, Default)]
-struct RefreshCounts {
-    same: u64,
-    cancelled: u64,
-    /// Without `--follow-changes`, the summary does not name it.
-    changed: Option<u64>,
-    differ: u64,
-    not_found: u64,
-    busy: u64,
-    unanswered: u64,
-    /// The summary counts these as unanswered, although the booking system was not asked.
-    without_item: u64,
-    outage: OutageDetector,
 }
 
 /// The number of reservations per item that no lookup can find, because the mapping has lost it.
@@ -84,11 +71,13 @@ pub(super) async fn run(
     }
     let name = operator_name();
     let would = if dry_run { "would be " } else { "" };
-    let options =
-        RefreshOptions { follows_changes: follow_changes, asked_by: (!dry_run).then_some(&*name) };
+    let options = RefreshOptions {
+        follows_changes: follow_changes,
+        asked_by: (!dry_run).then_some(&*name),
+        is_job: false,
+    };
     let ask = async |one: &Reservation| refresher.run(one, options).await;
-    let mut counts =
-        RefreshCounts { changed: follow_changes.then_some(0), ..RefreshCounts::default() };
+    let mut counts = RefreshCounts::new(follow_changes);
     let mut removed_items = RemovedItems::default();
     let mut after = String::new();
     while !counts.outage.should_give_up() {
@@ -122,7 +111,7 @@ pub(super) async fn run(
         }
     }
     if !counts.outage.should_give_up() {
-        counts.differ += report_orphans(operator, &mut removed_items).await?;
+        counts.differ += report_orphans(operator, dry_run, &mut removed_items).await?;
     }
     show_progress("");
     removed_items.warn();
@@ -143,6 +132,7 @@ fn print_finding(reservation: &Reservation, finding: &str) {
 /// system may fail forever for a booking that is really gone.
 async fn report_orphans(
     operator: &Operator,
+    dry_run: bool,
     removed_items: &mut RemovedItems,
 ) -> Result<u64, OperatorError> {
     let (mut orphans, mut failures, mut last_failure) = (0, 0_u64, None);
@@ -162,7 +152,12 @@ async fn report_orphans(
             match found {
                 OrphanLookup::Skipped => {}
                 OrphanLookup::RemovedItem(code) => removed_items.count(&code),
-                OrphanLookup::NoOrphan => outage.record(None),
+                OrphanLookup::NoOrphan => {
+                    outage.record(None);
+                    if gone_as == GoneAs::Cancelled && !dry_run {
+                        refresh_finding::clear(operator.keys.db(), id).await?;
+                    }
+                }
                 OrphanLookup::Found(orphan) => {
                     outage.record(None);
                     orphans += 1;
@@ -187,88 +182,4 @@ async fn report_orphans(
         ));
     }
     Ok(orphans)
-}
-
-/// Continues the sentence that counts the failed lookups.
-const fn remark_on_rest(outage: &OutageDetector) -> &'static str {
-    if outage.should_give_up() { ", and the rest was not asked about" } else { "" }
-}
-
-impl RefreshCounts {
-    /// Returns the words for a finding that a person should see.
-    fn count_and_describe(&mut self, found: RefreshReport, would: &str) -> Option<String> {
-        self.outage.record(found.fault());
-        let (count, words) = match found.result {
-            RefreshOutcome::Same => (&mut self.same, None),
-            RefreshOutcome::Cancelled => (&mut self.cancelled, Some(format!("{would}cancelled"))),
-            RefreshOutcome::Changed(fields) => {
-                let words = format!("{would}changed: {}", fields.join(", "));
-                (self.changed.get_or_insert(0), Some(words))
-            }
-            RefreshOutcome::Differs(fields) => {
-                (&mut self.differ, Some(format!("differs: {}", fields.join(", "))))
-            }
-            RefreshOutcome::NotFound => (&mut self.not_found, Some("not found".into())),
-            RefreshOutcome::Busy => {
-                (&mut self.busy, Some("skipped: its caller is changing it".into()))
-            }
-            RefreshOutcome::Unanswered(why) => {
-                (&mut self.unanswered, Some(format!("no clear answer: {why}")))
-            }
-        };
-        *count += 1;
-        words
-    }
-
-    /// Returns one sentence per cause for which confirmed reservations were not refreshed.
-    fn failures(&self) -> Vec<String> {
-        let mut failures = Vec::new();
-        if self.unanswered > 0 {
-            failures.push(format!(
-                "the booking system gave no clear answer for {} reservations{}",
-                self.unanswered,
-                remark_on_rest(&self.outage)
-            ));
-        }
-        if self.without_item > 0 {
-            failures.push(format!(
-                "{} confirmed reservations cannot be looked up until you put their items back into \
-                 BOOKING_MAPPING",
-                self.without_item
-            ));
-        }
-        failures
-    }
-
-    fn summary(&self, would: &str) -> String {
-        let Self { same, cancelled, differ, not_found, busy, .. } = self;
-        let unanswered = self.unanswered + self.without_item;
-        let changed = self.changed.map(|n| format!("{n} {would}changed, ")).unwrap_or_default();
-        format!(
-            "{same} same, {cancelled} {would}cancelled, {changed}{differ} differ, {not_found} not \
-             found, {busy} skipped, {unanswered} unanswered"
-        )
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::booking::adapter::Fault;
-
-    #[test]
-    fn only_an_outage_ends_a_run() {
-        for (why, gives_up) in [
-            (Fault::TimedOut, true),
-            (Fault::Status { status: 503, retry_after: None }, true),
-            (Fault::Status { status: 404, retry_after: None }, false),
-            (Fault::Unreadable(None), false),
-        ] {
-            let mut counts = RefreshCounts::default();
-            for _ in 0..10 {
-                counts.count_and_describe(RefreshReport::inconclusive(why.clone()), "");
-            }
-            assert_eq!(counts.outage.should_give_up(), gives_up, "{why}");
-        }
-    }
 }

@@ -17,6 +17,7 @@ use unicode_width::UnicodeWidthStr as _;
 use super::{Action, Settings, operator_name, time_or_date};
 use crate::booking::denials::Denials;
 use crate::config::{self, account};
+use crate::engine::accepted_request::AcceptedRequest;
 use crate::engine::settle::Settler;
 use crate::engine::settle::call_log::CallLog;
 use crate::operator::cancel::cancel;
@@ -48,7 +49,8 @@ pub enum ReservationsCommand {
         #[arg(long)]
         json: bool,
     },
-    /// Cancel a reservation, in the booking system and here
+    /// Cancel a reservation, in the booking system and here; an order that is not booked yet is
+    /// closed permanently
     Cancel {
         /// Id of the reservation
         id: String,
@@ -104,7 +106,7 @@ pub(super) async fn run(
             }
             let SearchMatches { items, more, closed_in, unsent } = matches;
             for account in closed_in {
-                print_error(format_args!("the account {account} has closed this order for good"));
+                print_error(format_args!("this order of the account {account} is closed for good"));
             }
             if let Some(unsent) = unsent {
                 print_error(describe_unsent_order(&unsent));
@@ -134,15 +136,24 @@ pub(super) async fn run(
                     let is_done = cancel(&settler, &seen, reason, by).await;
                     call_log.close().await;
                     if !is_done? {
-                        return Err("the outcome is not known yet; the release job goes on, and \
+                        let closed =
+                            if seen.closes_order() { "the order is closed, but " } else { "" };
+                        return Err(format!(
+                            "{closed}the outcome is not known yet; the release job goes on, and \
                              `reservations show` tells the result"
-                            .into());
+                        )
+                        .into());
                     }
                 }
             }
             let only = if *here_only { " here only" } else { "" };
             let done = action.done_or_dry_run(&format!("is cancelled{only}"));
-            Ok(format!("the reservation {} {done}\n", seen.id()))
+            let mut text = format!("the reservation {} {done}\n", seen.id());
+            if seen.closes_order() {
+                let _ =
+                    writeln!(text, "its order {}", action.done_or_dry_run("is closed permanently"));
+            }
+            Ok(text)
         }
     }
 }
@@ -268,6 +279,7 @@ fn format_detail(
     let facts = [
         ("id", json!(one.id)),
         ("status", json!(one.status)),
+        ("reason", json!(one.reason)),
         ("guest", json!(one.reserved_by)),
         ("item", json!(one.item_code)),
         ("quantity", json!(one.quantity)),
@@ -290,13 +302,28 @@ fn format_detail(
         let by = by.map(|by| step.by_account.iter().fold(by, |by, of| format!("{by} of {of}")));
         let key = step.key.as_ref().filter(|_| step.result == "pending");
         let is_active = step.booking_stands.map(|_| "the booking may still be active".to_owned());
-        let more = [values, step.reason.clone(), step.text.clone(), is_active, by];
+        let accepted = step.accepted.as_ref().and_then(describe_accepted);
+        let more = [values, step.reason.clone(), step.text.clone(), accepted, is_active, by];
         let more = more.into_iter().flatten().chain(key.map(|key| format!("key {key}")));
         let more = more.collect::<Vec<_>>().join("; ");
         vec![format_time(step.at), step.what.clone(), step.result.clone(), more]
     });
     let missing = history_lacks_values.map_or("", |_| "\nsome earlier values were not kept\n");
     format!("{}\n{}{missing}", align_columns(facts.collect()), align_columns(steps.collect()))
+}
+
+fn describe_accepted(request: &AcceptedRequest) -> Option<String> {
+    let [at, deadline] = [request.at, request.deadline].map(format_time);
+    let state = if request.waiting {
+        format!("waits for the booking system since {at}, until {deadline}")
+    } else if request.missed_deadline {
+        format!("given up at its deadline, {deadline}")
+    } else {
+        return None;
+    };
+    Some(
+        request.last_failure.iter().fold(state, |text, why| format!("{text}; last failure: {why}")),
+    )
 }
 
 fn unquoted_text(value: &Value) -> String {

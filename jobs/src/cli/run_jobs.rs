@@ -71,7 +71,8 @@ async fn run_by_schedule(
     Ok(ExitCode::SUCCESS)
 }
 
-/// Only the release job needs a booking system.
+/// Only the release job and the refresh need a booking system. The refresh runs only on request,
+/// because cron may run `--once` every minute.
 async fn run_once(
     arguments: &Arguments,
     keys: Keys,
@@ -92,11 +93,16 @@ async fn run_once(
     let jobs = match (arguments.job, effective.check_protocol()) {
         (Some(JobName::Cleanup), _) => vec![cleanup(worker_id(), stop.clone())],
         (Some(JobName::Webhooks), _) => vec![webhooks],
-        (Some(JobName::Release), _) => {
+        (Some(job @ (JobName::Release | JobName::Refresh)), _) => {
             let work =
                 start_worker_runtime(arguments, (settings_reader, effective), keys, stop_signal)
                     .await?;
-            let jobs = vec![work.release_job()];
+            let jobs = vec![match job {
+                JobName::Refresh => {
+                    work.refresh_job(arguments.schedule.refresh_follows_changes, None)
+                }
+                _ => work.release_job(),
+            }];
             stop = work.stop;
             call_log = Some(work.call_log);
             jobs

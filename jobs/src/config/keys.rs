@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use reqwest::Url;
 
-use crate::process::schedule::check_schedule;
+use crate::process::schedule::{OptionalSchedule, check_schedule, check_schedule_or_off};
 use crate::process::values::{base_url, duration, duration_or_zero};
 
 #[derive(Debug, Clone, Args)]
@@ -46,6 +46,15 @@ pub struct ScheduleArgs {
     #[arg(long, env, value_name = "CRON", default_value = "0 * * * * *")]
     #[arg(value_parser = check_schedule, global = true)]
     pub cleanup_schedule: String,
+    /// When bookings are looked up, to notice what staff have cancelled: cron with seconds, UTC,
+    /// or off
+    #[arg(long, env, value_name = "CRON", default_value = "0 17 * * * *")]
+    #[arg(value_parser = check_schedule_or_off, global = true)]
+    pub refresh_schedule: OptionalSchedule,
+    /// The refresh job also copies the quantity, the times and the id that staff have changed
+    #[arg(long, env, value_name = "BOOL", default_value_t = false)]
+    #[arg(action = clap::ArgAction::Set, global = true)]
+    pub refresh_follows_changes: bool,
     /// How long running work may take to end after SIGTERM
     #[arg(long, env, value_name = "DURATION", default_value = "20s")]
     #[arg(value_parser = duration_or_zero, global = true)]

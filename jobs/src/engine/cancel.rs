@@ -129,10 +129,7 @@ impl Settler {
     /// # Errors
     /// [`StoreError`]: the refusal may be stored.
     pub async fn try_withdraw_unsent_change(&self, change: &Record) -> Result<bool, StoreError> {
-        // Do not say that the reservation is cancelled, because the cancellation can still fail.
-        let detail =
-            "A request to cancel the reservation withdrew this change. Nothing was changed.";
-        let refusal = Refusal { detail: Some(detail.into()), ..Refusal::default() };
+        let refusal = Refusal::change_withdrawn();
         let response =
             representation::rejected_for_key(change, &self.settings().public_base, &refusal);
         let kept_ms = millis(self.settings().retention);

@@ -32,6 +32,10 @@ use crate::limiter::Lane;
 /// The most bookings of one order that a check cancels concurrently.
 const BATCH_SIZE: usize = 32;
 
+/// The release job waits this long before its first check of an order, so that whoever has closed
+/// it can finish first.
+pub const FIRST_CHECK_DELAY_MS: i64 = 2000;
+
 /// A cancellation that has not succeeded after this time is listed for an operator. The retries go
 /// on.
 pub(super) const ESCALATE_AFTER_MS: i64 = 60_000;
@@ -150,10 +154,35 @@ impl Settler {
         check: &OrderCheck,
     ) -> Result<Vec<CancellationProgress>, StoreError> {
         let left = self.withdraw_and_find_remainder(&check.order).await?;
+        self.cancel_remainder(check, &left).await
+    }
+
+    /// Closes an order for an operator, and makes its first check.
+    ///
+    /// # Errors
+    /// [`StoreError`]: the order may be closed. Then the release job checks it.
+    pub(crate) async fn close_and_cancel_order(
+        &self,
+        order: &OrderId,
+    ) -> Result<CancellationProgress, StoreError> {
+        let mut spellings = Vec::new();
+        for check in self.keys().close_order(order, FIRST_CHECK_DELAY_MS).await? {
+            let left = self.withdraw_and_find_remainder(&check.order).await?;
+            let bookings = self.cancel_remainder(&check, &left).await?;
+            spellings.push(CancellationProgress::of_order(&bookings, left.may_book));
+        }
+        Ok(CancellationProgress::of_order(&spellings, false))
+    }
+
+    async fn cancel_remainder(
+        &self,
+        check: &OrderCheck,
+        left: &OrderRemainder,
+    ) -> Result<Vec<CancellationProgress>, StoreError> {
         let ends =
             join_all(left.confirmed.iter().map(|one| self.cancel_unless_blocked(check, one))).await;
         let bookings = ends.into_iter().collect::<Result<Vec<_>, _>>()?;
-        self.store_order_check_result(check, &left, &bookings).await?;
+        self.store_order_check_result(check, left, &bookings).await?;
         Ok(bookings)
     }
 

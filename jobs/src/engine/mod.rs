@@ -1,6 +1,7 @@
 //! The work under a lease: [`settle`] finds the outcome of a key, and [`representation`] turns it
 //! into the response that is stored.
 
+pub mod accepted_request;
 pub mod cancel;
 pub mod closed_order;
 mod final_check;

@@ -18,6 +18,8 @@ use poem_openapi::{Enum, Object};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
+use super::accepted_request::AcceptedRequest;
+use crate::booking::refusal::{DEADLINE, RefusalBody};
 use crate::booking::{Reason, Refusal};
 
 pub const JSON: &str = "application/json";
@@ -25,18 +27,32 @@ pub const JSON: &str = "application/json";
 pub const PROBLEM_JSON: &str = "application/problem+json";
 
 /// State of a reservation.
+///
+/// - `pending`: not booked yet, or the outcome is not known yet. Read it again later, and do not book it in another way.
+/// - `confirmed`: booked. You can change or cancel it.
+/// - `rejected`: not booked, because it was refused, or cancelled in time. Read `reason`. Sending the same request again does not help.
+/// - `released`: no booking is known, and the service sends nothing more. If you still want it, send the same request again, with the same key or order number. Otherwise cancel it, because a late booking may still be found.
+/// - `cancelled`: no longer booked. It was booked and then cancelled. To book again, use a new key and a new order number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Enum)]
 #[oai(rename = "ReservationStatus", rename_all = "lowercase")]
 #[serde(rename_all = "lowercase")]
 pub enum ShownStatus {
-    /// The outcome is not known yet.
     Pending,
     Confirmed,
-    /// The booking system refused.
     Rejected,
-    /// There is no booking, and the same request may run again.
     Released,
     Cancelled,
+}
+
+impl ShownStatus {
+    /// The status of a reservation that exists only in this key.
+    pub const fn of_key(creation: &Record) -> Self {
+        match creation.state {
+            State::InProgress { .. } | State::OutcomeUnknown { .. } => Self::Pending,
+            State::Released { .. } => Self::Released,
+            State::Completed { .. } => Self::Rejected,
+        }
+    }
 }
 
 // The doc comments of this struct appear in `openapi.yaml`. Do not reorder its fields: that would
@@ -87,6 +103,14 @@ pub struct ReservationBody {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[oai(skip_serializing_if_is_none)]
     pub differences: Option<DifferencesBody>,
+    /// Why a `rejected` or `released` reservation is not booked; absent if that is not known. The booking system refused it with `sold_out`, `not_available`, `too_many` or `other`. `cancelled`: it was cancelled before it was booked. `deadline`: it was accepted with a 202, and given up at its deadline. Later releases may add values.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[oai(skip_serializing_if_is_none)]
+    pub reason: Option<String>,
+    /// The words with which the booking system refused, for people. At most 200 characters, in its language.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[oai(skip_serializing_if_is_none)]
+    pub reason_text: Option<String>,
 }
 
 /// The values that the booking system showed when it booked or changed the reservation. Only the fields that differ are present.
@@ -219,7 +243,7 @@ pub fn represent(reservation: &Reservation) -> Representation {
 /// # Errors
 /// This release did not write the record.
 pub fn represent_unsettled(record: &Record) -> Result<Representation, UnreadableRequest> {
-    Ok(Representation::of(&ReservationBody::try_from(record)?))
+    Ok(Representation::of(&ReservationBody::of_key(record, None)?))
 }
 
 impl From<&Reservation> for ReservationBody {
@@ -243,22 +267,29 @@ impl From<&Reservation> for ReservationBody {
     }
 }
 
-/// A reservation that exists only in its key: pending, rejected or released.
-impl TryFrom<&Record> for ReservationBody {
-    type Error = UnreadableRequest;
-
-    fn try_from(record: &Record) -> Result<Self, UnreadableRequest> {
-        let status = match record.state {
-            State::InProgress { .. } | State::OutcomeUnknown { .. } => ShownStatus::Pending,
-            State::Released { .. } => ShownStatus::Released,
-            State::Completed { .. } => ShownStatus::Rejected,
-        };
-        let (details, extras) = stored_creation(record)?;
-        Ok(Self::unbooked(&record.reservation_id, status, details, extras, record.created_at_ms))
-    }
-}
-
 impl ReservationBody {
+    /// A reservation that exists only in its key: pending, rejected or released. Only a released
+    /// one needs `accepted`.
+    ///
+    /// # Errors
+    /// This release did not write the record.
+    pub fn of_key(
+        record: &Record,
+        accepted: Option<&AcceptedRequest>,
+    ) -> Result<Self, UnreadableRequest> {
+        let (reason, reason_text) = if let State::Completed { response, .. } = &record.state {
+            let refusal = RefusalBody::parse(&response.body);
+            (refusal.reason().map(Into::into), refusal.reason_text)
+        } else {
+            (accepted.filter(|it| it.missed_deadline).map(|_| DEADLINE.into()), None)
+        };
+        let status = ShownStatus::of_key(record);
+        let (details, extras) = stored_creation(record)?;
+        let shown =
+            Self::unbooked(&record.reservation_id, status, details, extras, record.created_at_ms);
+        Ok(Self { reason, reason_text, ..shown })
+    }
+
     fn unbooked(
         id: &str,
         status: ShownStatus,
@@ -294,6 +325,8 @@ impl ReservationBody {
             created_at,
             updated_at: created_at,
             differences: None,
+            reason: None,
+            reason_text: None,
         }
     }
 }

@@ -8,6 +8,7 @@ use entity::lifecycle::QueuedRequests;
 use entity::spelling::operator_id;
 use entity::tables::audit_word::AuditWord;
 use entity::tables::operator_action::OperatorAction;
+use entity::tables::refresh_finding::{self, FindingKind, ListedFinding};
 use entity::tables::standing_booking::{self, UncancelledBooking};
 use entity::tables::{broken_promise, reservation, webhook};
 use entity::timestamp::Timestamp;
@@ -19,7 +20,7 @@ use super::release_warning::{is_reported_created, reported_created};
 use super::reservation_detail::FailureCause;
 use super::{Cause, CauseCode, Operator};
 
-/// The list has at most this many bookings, as many given-up requests, and as many keys.
+/// The list has at most this many bookings, and as many given-up requests, keys and findings.
 const MAX_ENTRIES: u32 = 50;
 /// An unknown key that is older than this will hardly settle by itself.
 const ESCALATE_AFTER_MS: i64 = 600_000;
@@ -27,12 +28,12 @@ const ESCALATE_AFTER_MS: i64 = 600_000;
 const LIST_WAITING_AFTER_MS: i64 = 120_000;
 
 /// What needs a person: accepted requests that keep failing, webhooks that a move has disabled, refused
-/// cancellations, failing ones, broken promises, and then keys. The oldest of each kind come first.
+/// cancellations, failing ones, broken promises, keys, and then the findings of the refresh job. The oldest of each kind come first.
 #[derive(Debug, Object)]
 #[oai(rename = "AttentionList")]
 pub struct AttentionList {
     pub items: Vec<AttentionEntry>,
-    /// There are more than 50 bookings, broken promises or keys.
+    /// There are more than 50 bookings, broken promises, keys or findings.
     pub more: bool,
     /// The number of `broken_promise` entries that the list leaves out. Absent if it has them all.
     #[oai(skip_serializing_if_is_none)]
@@ -40,12 +41,14 @@ pub struct AttentionList {
 }
 
 /// A booking that was not cancelled, a request with a 202 that was given up, a key that
-/// does not settle, a webhook that a move has disabled, or all accepted requests that wait.
+/// does not settle, a webhook that a move has disabled, all accepted requests that wait, or a finding
+/// of the refresh job.
 #[derive(Debug, Object)]
 #[oai(rename = "AttentionEntry")]
 pub struct AttentionEntry {
     /// `not_cancelled` (the service has given up), `cancellation_failing` (the service goes on),
     /// `broken_promise`, `outcome_unknown`, `waiting`, `webhook_disabled` or `requests_waiting`. The first three can be dismissed.
+    /// So can the refresh job's `booking_differs`, `booking_not_found` and `cancelled_but_active`.
     pub kind: String,
     pub since: DateTime<Utc>,
     /// Empty for `requests_waiting`.
@@ -94,6 +97,37 @@ impl AttentionEntry {
             count: None,
             client_reference: broken.client_reference,
             item_code: broken.item_code,
+            key: None,
+            cause: (&cause).into(),
+            text: cause.text,
+        }
+    }
+
+    fn of_finding(found: ListedFinding) -> Self {
+        let cause = match found.kind {
+            FindingKind::BookingDiffers => Cause::with_value(
+                CauseCode::FieldsDiffer,
+                &found.fields,
+                format!("the booking differs in: {}", found.fields),
+            ),
+            FindingKind::BookingNotFound => Cause::new(
+                CauseCode::RefreshFoundNothing,
+                "not found: staff may have deleted the booking, or our token does not see it",
+            ),
+            FindingKind::CancelledButActive => Cause::new(
+                CauseCode::CancelledButActive,
+                "cancelled here, but active in the booking system; staff may have restored it",
+            ),
+        };
+        Self {
+            kind: <&str>::from(found.kind).into(),
+            since: Timestamp::from_millis(found.listed_at_ms).into(),
+            account: found.account,
+            reservation_id: found.reservation_id,
+            webhook: None,
+            count: None,
+            client_reference: found.client_reference.filter(|number| !number.is_empty()),
+            item_code: Some(found.item_code),
             key: None,
             cause: (&cause).into(),
             text: cause.text,
@@ -225,7 +259,9 @@ impl Operator {
         let window_ms = self.settings.timing.in_flight_window_ms();
         let keys =
             self.keys.list_needing_operator(ESCALATE_AFTER_MS, window_ms, MAX_ENTRIES + 1).await?;
-        let more = bookings.len().max(accepted_requests.len()).max(keys.len()) > shown;
+        let findings = refresh_finding::list(db, MAX_ENTRIES + 1).await?;
+        let lengths = [bookings.len(), accepted_requests.len(), keys.len(), findings.len()];
+        let more = lengths.iter().any(|length| *length > shown);
         let all_accepted_requests =
             if accepted_requests.len() > shown { broken_promise::count(db).await? } else { 0 };
         let more_given_up_requests =
@@ -256,6 +292,7 @@ impl Operator {
                     .await?,
             );
         }
+        items.extend(findings.into_iter().take(shown).map(AttentionEntry::of_finding));
         Ok(AttentionList { items, more, more_broken_promises: more_given_up_requests })
     }
 
@@ -296,7 +333,7 @@ impl Operator {
     }
 
     /// Takes the entries of this `kind` off the list. Without a kind, it takes the cancellation of
-    /// the reservation, or else its given-up requests. Returns what stays as it is. A cancellation
+    /// the reservation, or else its given-up requests, or else its finding. Returns what stays as it is. A cancellation
     /// that has not been refused is still tried.
     pub async fn dismiss_entries(
         &self,
@@ -317,8 +354,10 @@ impl Operator {
             operator,
         });
         let is_refused = kind.map(|kind| kind == DismissibleKind::NotCancelled);
-        if kind != Some(DismissibleKind::BrokenPromise)
-            && let Ok(seen) = &booked
+        if matches!(
+            kind,
+            None | Some(DismissibleKind::NotCancelled | DismissibleKind::CancellationFailing)
+        ) && let Ok(seen) = &booked
             && standing_booking::dismiss(db, seen, is_refused, action.as_ref()).await?
         {
             return Ok("the booking may still be active");
@@ -329,12 +368,20 @@ impl Operator {
         {
             return Ok("the request was not carried out");
         }
+        let finding = kind.and_then(DismissibleKind::finding);
+        if (kind.is_none() || finding.is_some())
+            && let Ok(seen) = &booked
+            && refresh_finding::dismiss(db, seen, finding, action.as_ref()).await?
+        {
+            return Ok("the reservation and its booking stay as they are");
+        }
         if kind.is_some() {
             let text = "the list has no entry of this kind for this reservation; read it again";
             return Err(Cause::new(CauseCode::NoEntryOfKind, text).into());
         }
         booked?;
-        let text = "the list has no cancellation and no broken promise of this reservation";
+        let text =
+            "the list has no cancellation, no broken promise and no finding of this reservation";
         Err(Cause::new(CauseCode::NotDismissible, text).into())
     }
 }
@@ -347,4 +394,18 @@ pub enum DismissibleKind {
     NotCancelled,
     CancellationFailing,
     BrokenPromise,
+    BookingDiffers,
+    BookingNotFound,
+    CancelledButActive,
+}
+
+impl DismissibleKind {
+    const fn finding(self) -> Option<FindingKind> {
+        match self {
+            Self::NotCancelled | Self::CancellationFailing | Self::BrokenPromise => None,
+            Self::BookingDiffers => Some(FindingKind::BookingDiffers),
+            Self::BookingNotFound => Some(FindingKind::BookingNotFound),
+            Self::CancelledButActive => Some(FindingKind::CancelledButActive),
+        }
+    }
 }

@@ -1,8 +1,9 @@
 //! An operator cancels a reservation: in the booking system, as its caller's `DELETE` would, or
-//! here only.
+//! here only. An order that is not booked yet is closed, as by `POST /reservations/cancel`.
 
 use entity::database::StoreError;
-use entity::key::Record;
+use entity::key::{Record, State};
+use entity::lifecycle::OrderId;
 use entity::spelling::operator_id;
 use entity::tables::audit_word::AuditWord;
 use entity::tables::change_history;
@@ -13,8 +14,9 @@ use entity::tables::reservation::{self, Reservation, Status};
 use super::{Cause, CauseCode, Operator};
 use crate::booking::adapter::{Adapter, BookingState, Fault};
 use crate::booking::freshness::LookupStamp;
-use crate::booking::{Context, Standing, lookups};
+use crate::booking::{Context, Refusal, Standing, lookups};
 use crate::engine::cancel::{CancelKey, CancellationOutcome, WithdrawnBy};
+use crate::engine::closed_order::CancellationProgress;
 use crate::engine::settle::Settler;
 
 /// Why a reservation stays as it is.
@@ -41,20 +43,43 @@ fn busy() -> Cause {
     Cause::new(CauseCode::ReservationBusy, text)
 }
 
+fn reservation_changed() -> Cause {
+    Cause::new(CauseCode::ReservationChanged, "the reservation has changed since it was read")
+}
+
+fn never_confirmed() -> Cause {
+    Cause::new(CauseCode::NeverConfirmed, "no booking of this reservation is confirmed")
+}
+
+/// It is only a subcode, because scripts compare the released code.
+fn may_be_booked() -> Cause {
+    let text = "a call may have booked this request, so cancel it again when its outcome is known";
+    Cause::new(CauseCode::NeverConfirmed, text).with_subcode(CauseCode::MayBeBooked)
+}
+
 /// What an operator may cancel.
 #[derive(Debug)]
 pub enum Cancellable {
     Booked(Box<Reservation>),
     /// The key of a booking or a change that waits for approval.
     Waiting(Box<Record>),
+    /// The key of a creation that waits for the booking system, or is finally released.
+    Unbooked(Box<Record>),
+    /// The key of an `ensure` whose order has no reservation. A refusal would not stop a corrected
+    /// request, and it expires, so the order is closed.
+    Order(Box<Record>, OrderId),
 }
 
 impl Cancellable {
     pub(crate) fn id(&self) -> &str {
         match self {
             Self::Booked(reservation) => &reservation.id,
-            Self::Waiting(key) => &key.reservation_id,
+            Self::Waiting(key) | Self::Unbooked(key) | Self::Order(key, _) => &key.reservation_id,
         }
+    }
+
+    pub const fn closes_order(&self) -> bool {
+        matches!(self, Self::Order(..))
     }
 }
 
@@ -65,10 +90,7 @@ impl Operator {
         let key = self.keys.find_by_reference(&id).await?.filter(|key| key.reservation_id == id);
         match reservation::find_any(self.keys.db(), &id).await? {
             Some(reservation) => Ok(reservation),
-            None if key.is_some() => {
-                let text = "no booking of this reservation is confirmed";
-                Err(Cause::new(CauseCode::NeverConfirmed, text).into())
-            }
+            None if key.is_some() => Err(never_confirmed().into()),
             None => Err(CancelError::NotFound),
         }
     }
@@ -88,6 +110,9 @@ impl Operator {
             (Err(CancelError::Because(_)), Some(creation)) => {
                 return Ok(Cancellable::Waiting(creation));
             }
+            (Err(CancelError::Because(_)), None) if !here_only => {
+                return self.find_unbooked(id).await;
+            }
             (seen, _) => seen?,
         };
         if seen.status == Status::Cancelled {
@@ -95,8 +120,7 @@ impl Operator {
             return Err(Cause::new(CauseCode::CancelledAlready, text).into());
         }
         if version.is_some_and(|version| version != seen.version) {
-            let text = "the reservation has changed since it was read";
-            return Err(Cause::new(CauseCode::ReservationChanged, text).into());
+            return Err(reservation_changed().into());
         }
         if let Some(change) = waiting {
             return Ok(Cancellable::Waiting(change));
@@ -123,6 +147,31 @@ impl Operator {
             }
         }
         Ok(Cancellable::Booked(Box::new(seen)))
+    }
+
+    async fn find_unbooked(&self, id: &str) -> Result<Cancellable, CancelError> {
+        let key = self.keys.find_by_reference(id).await?.filter(|key| !key.is_expired());
+        let key = Box::new(key.ok_or_else(never_confirmed)?);
+        let has_no_effect = match &key.state {
+            // It has booked since the reservation was read.
+            State::Completed { response, .. } if response.is_success() => {
+                return Err(reservation_changed().into());
+            }
+            State::Completed { .. } => return Err(never_confirmed().into()),
+            State::InProgress { .. } => self.keys.marks(&key).await?.is_unsent,
+            State::Released { next_check_at_ms, .. } => next_check_at_ms.is_none(),
+            State::OutcomeUnknown { .. } => false,
+        };
+        self.adapter().map_err(|error| error.cause())?;
+        // Closing would also cancel a reservation that another key has made for this order, and that
+        // the operator has not named. That reservation stops every later `ensure` anyway.
+        if let Some(number) = key.digest.order(&key.account, &key.request)
+            && reservation::of_order(self.keys.db(), &key.account, &number).await?.is_none()
+        {
+            let order = OrderId { account: key.account.clone(), number };
+            return Ok(Cancellable::Order(key, order));
+        }
+        if has_no_effect { Ok(Cancellable::Unbooked(key)) } else { Err(may_be_booked().into()) }
     }
 
     /// Cancels the reservation as it was `seen`, and sends nothing to the booking system.
@@ -186,6 +235,21 @@ pub async fn cancel(
         Cancellable::Waiting(key) => {
             announce(&key.account).await?;
             settler.withdraw_and_cancel(key, WithdrawnBy::Service).await?
+        }
+        Cancellable::Unbooked(key) => {
+            announce(&key.account).await?;
+            // A worker may have begun its call since the key was read.
+            let is_withdrawn = settler.try_withdraw_creation(key).await?;
+            return if is_withdrawn { Ok(true) } else { Err(may_be_booked().into()) };
+        }
+        Cancellable::Order(_, order) => {
+            announce(&order.account).await?;
+            match settler.close_and_cancel_order(order).await? {
+                CancellationProgress::Cancelled => CancellationOutcome::Done,
+                CancellationProgress::InProgress => CancellationOutcome::Pending,
+                // It was booked in the last moment.
+                CancellationProgress::Refused => CancellationOutcome::Refused(Refusal::default()),
+            }
         }
     };
     end.failure().map_or(Ok(end == CancellationOutcome::Done), |failure| {

@@ -30,6 +30,7 @@ pub enum CauseCode {
     ReservationChanged,
     CancelledAlready,
     NeverConfirmed,
+    MayBeBooked,
     BookingStands,
     CancellationRefused,
     RefusedBecause,
@@ -67,6 +68,11 @@ pub enum CauseCode {
     NoClearAnswer,
     ChangeShown,
     ChangeNotShown,
+
+    // The refresh job has found this.
+    FieldsDiffer,
+    RefreshFoundNothing,
+    CancelledButActive,
 
     // A list does not tell.
     ListShowsNoChange,

@@ -10,15 +10,15 @@ use entity::key::{Record, State};
 use entity::tables::audit_word::AuditWord;
 use entity::tables::reservation::{self, Details};
 use entity::tables::{change_history, operator_action};
-use serde_json::Value;
 
 use super::{Operator, OperatorError};
 use crate::booking::adapter::{Fault, Lookup};
-use crate::booking::{Context, Refusal, lookups};
+use crate::booking::refusal::{CANCELLED, RefusalBody};
+use crate::booking::{Context, lookups};
 use crate::engine::cancel::CancelKey;
 use crate::engine::representation;
 
-const CANCELLED_WITHIN_MS: i64 = 30 * 86_400_000;
+pub(crate) const CANCELLED_WITHIN_MS: i64 = 30 * 86_400_000;
 
 /// Why a reservation should have no booking.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -228,6 +228,5 @@ impl Operator {
 }
 
 fn is_withdrawal(stored_refusal: &[u8]) -> bool {
-    let problem: Value = serde_json::from_slice(stored_refusal).unwrap_or_default();
-    problem["detail"].as_str().is_some_and(|detail| detail.starts_with(Refusal::WITHDRAWN_DETAIL))
+    RefusalBody::parse(stored_refusal).reason() == Some(CANCELLED)
 }

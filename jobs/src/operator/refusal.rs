@@ -4,15 +4,15 @@ use std::fmt;
 
 use entity::key::{Record, State, StoredResponse};
 use poem_openapi::Object;
-use serde_json::Value;
 
 use crate::booking::Refusal;
+use crate::booking::refusal::RefusalBody;
 
 /// Why a request was refused, according to its stored response.
 #[derive(Debug, Default, Object)]
 #[oai(rename = "Refusal")]
 pub struct StoredRefusal {
-    /// Such as `sold_out`; absent if the booking system did not say why.
+    /// Such as `sold_out`, or `cancelled` or `deadline` for our own refusals; absent if nobody said why.
     pub reason: Option<String>,
     /// The words of the booking system, or else our own.
     pub text: Option<String>,
@@ -26,13 +26,12 @@ impl StoredRefusal {
         if response.is_success() || response.status == StoredResponse::ERASED {
             return None;
         }
-        let problem: Value = serde_json::from_slice(&response.body).unwrap_or_default();
-        let field = |name: &str| problem[name].as_str().map(str::to_owned);
+        let problem = RefusalBody::parse(&response.body);
         // The later sentences of a `detail` advise the caller's program.
-        let own_words = || Some(field("detail")?.split_inclusive(". ").next()?.trim().to_owned());
+        let own_words = || Some(problem.detail.split_inclusive(". ").next()?.trim().to_owned());
         let said =
-            Refusal::join_texts(problem["reason_text"].as_str(), key.refusal_words.as_deref());
-        Some(Self { reason: field("reason"), text: said.or_else(own_words) })
+            Refusal::join_texts(problem.reason_text.as_deref(), key.refusal_words.as_deref());
+        Some(Self { reason: problem.reason().map(Into::into), text: said.or_else(own_words) })
     }
 }
 

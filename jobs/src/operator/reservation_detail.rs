@@ -21,6 +21,7 @@ use serde_json::{Map, Value};
 use super::cancel::cancellation_failure_cause;
 use super::refusal::StoredRefusal;
 use super::{Cause, Operator, OperatorError, versions};
+use crate::engine::accepted_request::AcceptedRequest;
 use crate::engine::representation::ReservationBody;
 
 /// A search returns at most this many reservations.
@@ -110,6 +111,9 @@ pub struct ReservationEvent {
     pub by_account: Option<String>,
     /// The reference of its key, while that is stored.
     pub key: Option<String>,
+    /// Present if the caller got a 202, until the request has a stored response.
+    #[oai(skip_serializing_if_is_none)]
+    pub accepted: Option<AcceptedRequest>,
     /// Why a cancellation failed or was refused; `text` says it in English.
     #[oai(skip_serializing_if_is_none)]
     pub cause: Option<FailureCause>,
@@ -147,9 +151,13 @@ impl From<&Reservation> for AccountReservation {
 }
 
 impl AccountReservation {
-    fn of_key(creation: &Record) -> Result<Self, OperatorError> {
+    fn of_key(
+        creation: &Record,
+        accepted: Option<&AcceptedRequest>,
+    ) -> Result<Self, OperatorError> {
         let account = creation.account.clone();
-        Ok(Self { account, reservation: creation.try_into()?, version: None })
+        let reservation = ReservationBody::of_key(creation, accepted)?;
+        Ok(Self { account, reservation, version: None })
     }
 
     /// The number may be typed in full width. Letter case tells orders apart, except for UUIDs.
@@ -252,7 +260,10 @@ impl Operator {
             let key = self.keys.find_by_reference(id).await?;
             match (reservation::find_any(self.keys.db(), id).await?, key) {
                 (Some(reservation), _) => items.push(AccountReservation::from(&reservation)),
-                (None, Some(key)) => items.push(AccountReservation::of_key(&key)?),
+                (None, Some(key)) => {
+                    let accepted = self.accepted_request(&key).await?;
+                    items.push(AccountReservation::of_key(&key, accepted.as_ref())?);
+                }
                 (None, None) => {}
             }
         }
@@ -311,15 +322,24 @@ impl Operator {
         let keys = self.keys.of_reservation(&id).await?;
         let reservation = reservation::find_any(db, &id).await?;
         let creation = keys.iter().find(|key| key.operation == Operation::Create);
+        let mut first = match creation {
+            Some(creation) => self.event_of_key(creation).await?,
+            None => ReservationEvent::default(),
+        };
         let now: AccountReservation = match (&reservation, creation) {
             (Some(reservation), _) => reservation.into(),
-            (None, Some(creation)) => AccountReservation::of_key(creation)?,
+            (None, Some(creation)) => {
+                AccountReservation::of_key(creation, first.accepted.as_ref())?
+            }
             (None, None) => return Ok(None),
         };
-        let mut first = creation.map_or_else(ReservationEvent::default, ReservationEvent::of_key);
         match &reservation {
             // The key may have expired, be erased, or have been read before it was finalized.
-            Some(_) => (first.result, first.reason, first.text) = ("done".into(), None, None),
+            Some(_) => {
+                let ReservationEvent { values, key, .. } = first;
+                first =
+                    ReservationEvent { result: "done".into(), values, key, ..Default::default() };
+            }
             None if first.result == "erased" => first.result = "refused".into(),
             None => {}
         }
@@ -345,8 +365,9 @@ impl Operator {
                 && key.is_expired()
                 && failures.iter().any(|(at_ms, _)| *at_ms >= key.created_at_ms)
         };
-        let later = keys.iter().filter(|key| key.operation != Operation::Create && !is_noted(key));
-        history.extend(later.map(ReservationEvent::of_key));
+        for key in keys.iter().filter(|key| key.operation != Operation::Create && !is_noted(key)) {
+            history.push(self.event_of_key(key).await?);
+        }
         let is_confirmed = reservation.as_ref().is_some_and(|one| one.status == Status::Confirmed);
         let mut history_lacks_values = None;
         if let Some(reservation) = &reservation {
@@ -377,6 +398,15 @@ impl Operator {
         );
         let without_lookups = (!self.settings.capabilities.lookup).then_some(true);
         Ok(Some(ReservationDetail { now, history, history_lacks_values, without_lookups }))
+    }
+
+    async fn accepted_request(&self, key: &Record) -> Result<Option<AcceptedRequest>, StoreError> {
+        AcceptedRequest::read(&self.keys, key, self.settings.retry_accepted_for).await
+    }
+
+    async fn event_of_key(&self, key: &Record) -> Result<ReservationEvent, StoreError> {
+        let accepted = self.accepted_request(key).await?;
+        Ok(ReservationEvent { accepted, ..ReservationEvent::of_key(key) })
     }
 
     async fn operator_events(&self, reference: &str) -> Result<Vec<ReservationEvent>, StoreError> {

@@ -78,8 +78,9 @@ impl OperatorError {
             Self::Ambiguous => "add --account",
             Self::SeveralReservations => "name one by its id",
             Self::Unsettled(_) => {
-                "settle those that `attention list` shows, because only a person can; wait for the \
-                 others, and then try again"
+                "settle those that `attention list` shows, because only a person can; stop one that \
+                 waits for the booking system with `reservations cancel`, or wait for the others, \
+                 and then try again"
             }
             _ => return None,
         })

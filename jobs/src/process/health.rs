@@ -87,6 +87,7 @@ impl Health {
         let runs = job_run::all(self.0.keys.db()).await?;
         let age_ms = self.0.started_at.elapsed_ms();
         let mut never_succeeded = Vec::new();
+        // The refresh is optional, so it counts only once it has run.
         for job in [CLEANUP, WEBHOOKS, RELEASE] {
             if runs.iter().all(|run| run.job != job)
                 && (job != WEBHOOKS || webhook::is_any_enabled(self.0.keys.db()).await?)

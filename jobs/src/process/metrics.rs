@@ -9,7 +9,7 @@ use entity::key::Operation;
 use entity::lifecycle::{Backlog, Keys};
 use entity::tables::call_log_words::EntryKind;
 use entity::tables::job_run::{self, LastSuccess};
-use entity::tables::{broken_promise, standing_booking, webhook};
+use entity::tables::{broken_promise, refresh_finding, standing_booking, webhook};
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
@@ -174,6 +174,7 @@ struct DatabaseGauges {
     disabled_webhooks: usize,
     uncancelled_bookings: i64,
     open_given_up_requests: i64,
+    refresh_findings: i64,
     approval_keys: i64,
     /// How far the database's clock has moved against the steady clock of this process, since the
     /// first reading.
@@ -237,6 +238,7 @@ impl Exposition {
                 disabled_webhooks,
                 uncancelled_bookings: standing_booking::count(keys.db()).await?,
                 open_given_up_requests: broken_promise::count(keys.db()).await?,
+                refresh_findings: refresh_finding::count(keys.db()).await?,
                 approval_keys: keys.count_awaiting_approval().await?,
                 clock_jump_ms: 0,
             })
@@ -383,6 +385,7 @@ impl Exposition {
                 disabled_webhooks,
                 uncancelled_bookings,
                 open_given_up_requests,
+                refresh_findings,
                 approval_keys,
                 clock_jump_ms,
             },
@@ -464,6 +467,11 @@ impl Exposition {
             "open_broken_promises",
             "Requests with a 202 that any process has given up, and that need a person",
             gauge(open_given_up_requests),
+        );
+        registry.register(
+            "refresh_findings",
+            "Bookings that the refresh job has found at odds with their reservations, and that need a person",
+            gauge(refresh_findings),
         );
         registry.register(
             "keys_waiting_for_approval",

@@ -2,6 +2,7 @@
 
 pub mod delete_expired_keys;
 pub mod deliver_webhooks;
+pub(crate) mod refresh_reservations;
 pub mod release_stale_leases;
 pub mod scheduler;
 
@@ -32,15 +33,19 @@ const WEBHOOK_TIME_LIMIT: Duration = Duration::from_secs(60);
 const LONGEST_RUN: Duration = Duration::from_secs(300);
 const LONGEST_CLEANUP: Duration =
     delete_expired_keys::TIME_LIMIT.saturating_add(Duration::from_secs(10));
+const LONGEST_REFRESH: Duration = refresh_reservations::TIME_LIMIT.saturating_add(LONGEST_RUN);
 
 impl JobDeadlines {
     pub fn new(schedule: &ScheduleArgs) -> Self {
         let ScheduleArgs { release_schedule: often, cleanup_schedule: cleanup, .. } = schedule;
-        Self([
+        let mut jobs = vec![
             (scheduler::RELEASE, often.clone(), LONGEST_RUN),
             (scheduler::WEBHOOKS, often.clone(), LONGEST_RUN),
             (scheduler::CLEANUP, cleanup.clone(), LONGEST_CLEANUP),
-        ])
+        ];
+        let refresh = schedule.refresh_schedule.0.clone();
+        jobs.extend(refresh.map(|refresh| (scheduler::REFRESH, refresh, LONGEST_REFRESH)));
+        Self(jobs)
     }
 }
 
@@ -79,13 +84,15 @@ pub(crate) async fn start(
     release: ScheduledJob,
     cleanup: ScheduledJob,
     webhooks: ScheduledJob,
+    refresh: ScheduledJob,
 ) -> Result<Scheduler, JobSchedulerError> {
     let ScheduleArgs { release_schedule, cleanup_schedule, .. } = schedule;
-    let jobs = vec![
+    let mut jobs = vec![
         (release_schedule.clone(), release),
         (cleanup_schedule.clone(), cleanup),
         (release_schedule.clone(), webhooks),
     ];
+    jobs.extend(schedule.refresh_schedule.0.clone().map(|schedule| (schedule, refresh)));
     Scheduler::start(jobs).await
 }
 
@@ -94,7 +101,7 @@ mod tests {
     use chrono::Timelike as _;
 
     use super::*;
-    use crate::process::schedule::utc_now;
+    use crate::process::schedule::{OptionalSchedule, utc_now};
 
     /// The threshold for a stuck job follows its schedule. Otherwise a nightly cleanup would look
     /// stuck all day.
@@ -105,6 +112,8 @@ mod tests {
             JobDeadlines::new(&ScheduleArgs {
                 release_schedule: "*/5 * * * * *".into(),
                 cleanup_schedule,
+                refresh_schedule: OptionalSchedule(Some("0 17 * * * *".into())),
+                refresh_follows_changes: false,
                 shutdown_grace: Duration::ZERO,
             })
         };
@@ -122,6 +131,10 @@ mod tests {
         assert!(
             !usual.is_overdue(scheduler::CLEANUP, 110_000)
                 && usual.is_overdue(scheduler::CLEANUP, 181_000)
+        );
+        assert!(
+            !usual.is_overdue(scheduler::REFRESH, 4 * hour_ms / 3)
+                && usual.is_overdue(scheduler::REFRESH, 3 * hour_ms)
         );
         let yearly = patience("0 0 0 1 1 *".into());
         assert!(

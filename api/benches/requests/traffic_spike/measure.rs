@@ -146,6 +146,7 @@ pub async fn run(
 fn settings(case: &SpikeCase) -> BTreeMap<String, String> {
     let mut settings = vec![
         ("LISTEN", "127.0.0.1:0".to_owned()),
+        ("REFRESH_SCHEDULE", "off".to_owned()),
         ("BOOKING_IDEMPOTENT", (case.kind == SystemCapabilities::Both).to_string()),
         ("BOOKING_LOOKUP", (case.kind != SystemCapabilities::Neither).to_string()),
     ];

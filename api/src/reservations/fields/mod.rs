@@ -73,8 +73,17 @@ mod tests {
         let mut lacking = Vec::new();
         let fields = schemas["Reservation"]["properties"].as_object().unwrap().keys();
         for name in fields.filter(|name| {
-            !["id", "status", "booking_id", "created_at", "updated_at", "differences"]
-                .contains(&name.as_str())
+            ![
+                "id",
+                "status",
+                "booking_id",
+                "created_at",
+                "updated_at",
+                "differences",
+                "reason",
+                "reason_text",
+            ]
+            .contains(&name.as_str())
         }) {
             let is_sent = |schema: &str| {
                 name == "client_reference"

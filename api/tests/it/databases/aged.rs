@@ -121,6 +121,7 @@ impl<'a> AgedService<'a> {
         aged.database.age(SETTLED * scale, &receiver.url()).await;
 
         aged.count_command("jobs with nothing to do", "--once").await;
+        aged.refresh_among_ended_reservations().await;
         aged.requests_that_read_unsettled_keys(&api, operator).await;
         aged.commands_that_need_no_scan(&api).await;
         if case.engine == Engine::Postgres {
@@ -135,6 +136,12 @@ impl<'a> AgedService<'a> {
         aged.order_whose_key_has_expired().await;
         aged.undelivered_events(&api, operator).await;
         aged.counts
+    }
+
+    /// No index has the reservations that have not ended, so a round reads each row of the table.
+    async fn refresh_among_ended_reservations(&mut self) {
+        let read = self.read_by_command("--once --job refresh", Reads::All).await;
+        self.note("a round of the refresh job", read, Growth::WithBacklog { polling: 0 });
     }
 
     async fn requests_that_read_unsettled_keys(&mut self, api: &Service, operator: &str) {

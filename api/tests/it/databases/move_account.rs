@@ -68,6 +68,7 @@ const ACCOUNT: &str = "INSERT INTO api_token VALUES (sha256('{a}'), '{a}', 'clie
           '{\"metadata\":{\"a\":\"\\n\"}}', 1, 1);
     INSERT INTO failed_cancellation VALUES ('{a}-1', 0, 1, 'no_connection');
     INSERT INTO standing_booking VALUES ('{a}-1', 1, 0, 1);
+    INSERT INTO refresh_finding VALUES ('{a}-1', 'booking_not_found', '', '', 1);
     INSERT INTO booking_reference (id, reference, reservation_id, created_at_ms) OVERRIDING SYSTEM \
       VALUE
         SELECT (SELECT coalesce(max(id), 0) FROM booking_reference) + n, '{a}-' || name, '{a}-1', \
@@ -124,6 +125,7 @@ async fn rows(case: &Case, schema: &str, account: &str) -> Vec<String> {
         "SELECT t::text AS name FROM {s}.reservation t WHERE account = '{a}'",
         "SELECT t::text AS name FROM {s}.failed_cancellation t WHERE reservation_id = '{a}-1'",
         "SELECT t::text AS name FROM {s}.standing_booking t WHERE reservation_id = '{a}-1'",
+        "SELECT t::text AS name FROM {s}.refresh_finding t WHERE reservation_id = '{a}-1'",
         "SELECT reference AS name FROM {s}.booking_reference WHERE reservation_id = '{a}-1' \
          ORDER BY id",
         "SELECT (to_jsonb(t) - 'id')::text AS name FROM {s}.webhook t WHERE account = '{a}'",
@@ -179,7 +181,7 @@ async fn an_account_moves_whole_into_a_cell_that_is_in_use(case: &Case) {
         rows(case, "public", "staying").await,
         rows(case, "new", "resident").await,
     ];
-    assert_eq!(before[0].len(), 11);
+    assert_eq!(before[0].len(), 12);
     // A commit that a crash can undo would leave the account in both cells, or in neither.
     let demand_durable_commits = format!(
         "ALTER DATABASE {} SET synchronous_commit = off; CREATE FUNCTION durable() RETURNS trigger \

@@ -16,8 +16,9 @@ const CALL_LOG: &str = "SELECT count(*) AS n FROM attempt_journal";
 
 /// Statements that `/metrics` itself sends. It reads the job runs, the number of unknown keys, the
 /// oldest event for a webhook, the webhooks that are off, the bookings of closed orders, the oldest
-/// unknown key and accepted request at risk, the given-up requests, and the keys that wait for approval.
-const METRICS: u64 = 9;
+/// unknown key and accepted request at risk, the given-up requests, the findings of the refresh
+/// job, and the keys that wait for approval.
+const METRICS: u64 = 10;
 
 /// The number of statements since the process started. Each call adds [`METRICS`].
 pub(crate) async fn statements(service: &Service) -> u64 {

@@ -48,7 +48,7 @@ impl<'a> OperatorClient<'a> {
         reply
     }
 
-    async fn search(&self, text: &str) -> Vec<Value> {
+    pub async fn search(&self, text: &str) -> Vec<Value> {
         let found = self.call("search", "", Some(json!({"text": text}))).await.json();
         let items = found["items"].as_array().unwrap().iter();
         items.map(|item| item["reservation"].clone()).collect()
@@ -63,7 +63,7 @@ impl<'a> OperatorClient<'a> {
         self.show(id).await["history"].as_array().unwrap().iter().map(words).collect()
     }
 
-    async fn cancel(&self, id: &str, more: Value) -> Reply {
+    pub async fn cancel(&self, id: &str, more: Value) -> Reply {
         let body = changed(&json!({"reason": "by phone", "version": 1}), more);
         self.call("reservations/{id}/cancel", id, Some(body)).await
     }
@@ -80,7 +80,7 @@ fn guest(case: &Case, name: &str) -> Value {
     changed(&case.body(), json!({"reserved_by": name, "starts_at": start, "contact": contact}))
 }
 
-async fn listen(case: &Case) -> Receiver {
+pub async fn listen(case: &Case) -> Receiver {
     let receiver = Receiver::start(|_| ReceiverAction::Say("204 Fine")).await;
     let create = ["webhook", "create", "--account", "local", &receiver.url()];
     case.program("api").arguments(create).run().await.expect_success();

@@ -30,4 +30,5 @@ mod output;
 mod park;
 mod refusal_words;
 mod revoke_tokens;
+mod waiting_orders;
 mod words;

@@ -253,7 +253,9 @@ async fn only_documented_query_parameters_are_accepted(case: &Case) {
             let query: Vec<_> = documented
                 .map(|parameter| match parameter["name"].as_str().unwrap() {
                     "state" => "state=released".to_owned(),
-                    name @ ("undelivered" | "newest_first") => format!("{name}=true"),
+                    name @ ("undelivered" | "newest_first" | "only_accepted") => {
+                        format!("{name}=true")
+                    }
                     "complete_at" => "complete_at=2020-01-01T00:00:00Z".into(),
                     "status" => "status=confirmed".into(),
                     "cursor" => format!("cursor={reference}_1"),

@@ -48,6 +48,7 @@ async fn a_bad_setting_stops_the_start_and_is_named(case: &Case) {
         ("RELEASE_SCHEDULE", "often"),
         ("RELEASE_SCHEDULE", "0 0 0 31 2 *"), // a date that never comes
         ("CLEANUP_SCHEDULE", "61 * * * * *"),
+        ("REFRESH_SCHEDULE", "never"),
         ("DATABASE_URL", "mysql://127.0.0.1/x"),
         ("DATABASE_URL", "sqlite::memory:"),
         ("DATABASE_URL", "sqlite://x.db?mode=ro"),

@@ -45,7 +45,9 @@ pub struct Setup {
 impl Setup {
     pub(super) fn new(name: &'static str, folder: &Path, ledger: &Arc<Ledger>) -> Self {
         // Most tests have a booking system and no token.
-        let settings = shared_settings().chain([("ALLOW_ANONYMOUS", "true")]);
+        // The hourly refresh would add its lookups to any test that runs at its minute.
+        let settings =
+            shared_settings().chain([("ALLOW_ANONYMOUS", "true"), ("REFRESH_SCHEDULE", "off")]);
         let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
         Self {
             name,

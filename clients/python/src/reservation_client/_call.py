@@ -135,7 +135,7 @@ class Call:
     def _unknown(self, reason: str) -> OutcomeUnknown:
         advice = "make the same call again later"
         if self._retry_for is not None:  # the same call would begin that time anew
-            advice = "the order may be accepted, so call again with the time that is left, or cancel the order"
+            advice = "the request may be accepted, so call again with the time that is left; an order can also be cancelled"
         return OutcomeUnknown(f"{reason}; {advice}", problem=self._problem, attempts=self.attempts)
 
     def _seconds_left(self) -> float:

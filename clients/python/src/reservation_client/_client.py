@@ -11,7 +11,7 @@ import httpx
 from ._call import Call
 from ._ensure import cancel_order, ensure
 from ._errors import ReservationError
-from ._intents import Answer, Intents
+from ._intents import Accepted, Answer, Intents, Manner
 from ._io import AsyncIo, BlockingIo, Io, run
 from ._models import Booking, ChangeReservation, NewReservation, Reservation, is_booking
 from ._record import SavedRequest
@@ -72,7 +72,12 @@ class AsyncClient(_Client[AsyncIo]):
         return await self._operations.create(intent, reservation, respond_async)
 
     async def change(self, intent: str, reservation_id: str, change: ChangeReservation, *, if_match: str) -> Answer:
-        return await self._operations.change(intent, reservation_id, change, if_match)
+        return await self._operations.change(intent, reservation_id, change, if_match, Manner())
+
+    async def hand_over_change(
+        self, intent: str, reservation_id: str, change: ChangeReservation, *, if_match: str, retry_for: float | None = None
+    ) -> Answer | None:
+        return await self._operations.hand_over_change(intent, reservation_id, change, if_match, retry_for)
 
     async def cancel(self, reservation_id: str) -> None:
         await self._operations.cancel(reservation_id)
@@ -155,7 +160,7 @@ class Client(_Client[BlockingIo]):
         """Cancels an order by its number, also while its outcome is unknown. It needs no store.
 
         When it returns, the order has no active booking, and `ensure` will never make one.
-        A later `create` or `resume` of this intent can still book, so stop those first.
+        Neither will `create` or `resume`, if they send this number as ``client_reference``.
         Raises `Rejected` if the booking system refuses: the booking then stays active.
         After `OutcomeUnknown`, make the same call again.
         """
@@ -174,7 +179,19 @@ class Client(_Client[BlockingIo]):
 
         :param if_match: the ETag of the version that the change is based on.
         """
-        return run(self._operations.change(intent, reservation_id, change, if_match))
+        return run(self._operations.change(intent, reservation_id, change, if_match, Manner()))
+
+    def hand_over_change(
+        self, intent: str, reservation_id: str, change: ChangeReservation, *, if_match: str, retry_for: float | None = None
+    ) -> Answer | None:
+        """Like `change`, but returns ``None`` as soon as the server has accepted the change. The server then makes it in the background.
+
+        The intent stays unfinished until a repeated call, `change` or `resume` gets the outcome.
+
+        :param retry_for: seconds from now after which the change is not sent to the booking system, not even by `resume`.
+            It also limits this call. When you call again, pass the time that is left: below 1, the call only fetches the outcome.
+        """
+        return run(self._operations.hand_over_change(intent, reservation_id, change, if_match, retry_for))
 
     def cancel(self, reservation_id: str) -> None:
         """Cancels a reservation. It needs no intent, because cancelling twice has no further effect."""
@@ -209,11 +226,11 @@ class Client(_Client[BlockingIo]):
         return run(self._operations.intents.look_up(intent))
 
     def unfinished(self) -> list[str]:
-        """Returns the intents that have no final response."""
+        """Returns the intents that have no final response, oldest first. A change that got 412 is not among them."""
         return run(self._operations.intents.unfinished())
 
     def resume(self, wanted: Callable[[str], bool]) -> Iterator[tuple[str, Answer | ReservationError]]:
-        """Continues the unfinished intents one after the other, and yields each with what `create` or `change` would return or raise.
+        """Continues the unfinished intents, oldest first, and yields each with what `create` or `change` would return or raise.
 
         :param wanted: says whether an intent shall go on. If its order was rolled back, return false, and nothing is sent for it.
             An earlier attempt may still have booked it, so also call `cancel_order`.
@@ -251,11 +268,18 @@ class _Operations:
     async def create(self, intent: str, reservation: NewReservation, respond_async: bool) -> Answer:
         # The server treats an absent member and null as the same request.
         body = {name: value for name, value in reservation.items() if value is not None}
-        return await self.intents.send(intent, "POST", "/reservations", {"if_match": None, "body": body}, respond_async)
+        return await self.intents.send(intent, "POST", "/reservations", {"if_match": None, "body": body}, Manner(respond_async))
 
-    async def change(self, intent: str, reservation_id: str, change: ChangeReservation, if_match: str) -> Answer:
+    async def change(self, intent: str, reservation_id: str, change: ChangeReservation, if_match: str, manner: Manner) -> Answer:
         request = SavedRequest(if_match=check_header("if_match", if_match), body=dict(change))
-        return await self.intents.send(intent, "PATCH", _path(reservation_id), request)
+        return await self.intents.send(intent, "PATCH", _path(reservation_id), request, manner)
+
+    async def hand_over_change(
+        self, intent: str, reservation_id: str, change: ChangeReservation, if_match: str, retry_for: float | None
+    ) -> Answer | None:
+        manner = Manner(hand_over=True, retry_for=None if retry_for is None else RetryFor(retry_for))
+        answer = await self.change(intent, reservation_id, change, if_match, manner)
+        return None if isinstance(answer, Accepted) else answer
 
     async def cancel(self, reservation_id: str) -> None:
         call = Call(self._io, self._settings)

@@ -5,7 +5,7 @@ import math
 import time
 import uuid
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from typing import Any, cast
 from urllib.parse import quote
@@ -14,14 +14,18 @@ from ._call import Call, Server
 from ._errors import DamagedRecord, IntentMismatch, KeyReused, NeedsCorrection, OutcomeUnknown, Rejected, ReservationError, refused
 from ._io import Io
 from ._json import decode, encode
-from ._lookup import CHECK_IT, find_out, is_old
+from ._lookup import CHECK_IT, ask_for_key, find_out, is_old
 from ._models import Problem, Reservation
 from ._record import Record, SavedAnswer, SavedRequest, check, is_same, is_unsent, respelled, spellings, with_reference
 from ._response import Inconclusive
+from ._retry_for import RetryFor
 from ._settings import Settings
 from ._store import AnyStore
+from ._unfinished import is_given_up, next_time_us, oldest_first, renewed
 
 _REMEMBER_SERVER = 600.0
+# The server may know a key that it has not accepted. Its 202 must not give that change a new deadline.
+_LATE = "respond-async, retry-for=1"
 _REPEAT_IT = "which may have taken effect; repeat that request, because a new intent could book twice"
 _REPLACE_IT = (
     "If it booked this same order with another item or name, cancel that reservation by its id, "
@@ -45,6 +49,20 @@ class Answer:
     attempts: int
 
 
+class Accepted(Answer):
+    """The 202 of a change. Its reservation has the old values, so no caller gets it."""
+
+
+@dataclass(frozen=True)
+class Manner:
+    """How one call sends the request of an intent."""
+
+    respond_async: bool = False
+    #: A 202 ends the call with `Accepted`.
+    hand_over: bool = False
+    retry_for: RetryFor | None = None
+
+
 class Intents:
     """One implementation for `Client` and `AsyncClient`. Only ``io`` waits, so it decides whether a thread is blocked."""
 
@@ -58,16 +76,16 @@ class Intents:
         # How many more refusals of the policy count as a passing fault of a gateway.
         self._doubts = 2.0
 
-    def call(self) -> Call:
-        return Call(self._io, self._settings)
+    def call(self, retry_for: RetryFor | None = None) -> Call:
+        return Call(self._io, self._settings, retry_for)
 
-    async def send(self, intent: str, method: str, path: str, given: SavedRequest, respond_async: bool = False) -> Answer:
-        """Sends the request under the intent's key until its outcome is final."""
+    async def send(self, intent: str, method: str, path: str, given: SavedRequest, manner: Manner) -> Answer:
+        """Sends the request under the intent's key until its outcome is final, or it is handed over."""
         if not isinstance(intent, str):
             raise TypeError(f"intent must be a string, such as 'order-17', not {intent!r}")
         if not intent:  # an order without a number would share its booking with the next one
             raise ValueError("intent must name the operation, such as 'order-17', not ''")
-        call = self.call()
+        call = self.call(manner.retry_for)
         with _named(intent):
             intent = await self._stored_name(intent)
             wanted = Record(
@@ -82,6 +100,8 @@ class Intents:
                 answer=None,
                 token=self._settings.token,
                 witness=self._witness,
+                begun_at_us=next_time_us(),
+                retry_until_ms=None if manner.retry_for is None else manner.retry_for.until_ms(),
             )
             # Fails before anything is stored if the request is not valid JSON. Also turns tuples into lists, as stores do.
             wanted = cast(Record, decode(encode(wanted)))
@@ -96,7 +116,9 @@ class Intents:
                 raise IntentMismatch(f"this intent was started with another operation, {_REPEAT_IT}")
             if record["state"] != "correctable" and not is_same(intent, record["request"], given):
                 raise IntentMismatch(f"this intent was started with another request, {_REPEAT_IT}. {_REPLACE_IT}")
-            return await self._settle(call, record, given, server if record["key"] == wanted["key"] else None, respond_async)
+            if (latest := renewed(record, given, wanted["retry_until_ms"])) != record:
+                record = await self._save(latest)
+            return await self._settle(call, record, given, server if record["key"] == wanted["key"] else None, manner)
 
     async def look_up(self, intent: str) -> Answer | None:
         call = self.call()
@@ -123,10 +145,16 @@ class Intents:
                 return None if is_unsent(record) else await call.repeat(ask)
 
     async def unfinished(self) -> list[str]:
-        found: list[str] = await self._io.call(self._method("unfinished"))
-        return found
+        """The client sorts and filters, so that a store of the caller needs neither."""
+        records: dict[str, Record | None] = dict.fromkeys(await self._io.call(self._method("unfinished")))
+        for intent in records:
+            with suppress(DamagedRecord):  # `resume` reports it
+                records[intent] = await self._find(intent)
+        return oldest_first(records)
 
     async def resume(self, wanted: Callable[[str], bool | Awaitable[bool]]) -> AsyncIterator[tuple[str, Answer | ReservationError]]:
+        # The open change of each version of a reservation. A later change of that version would leave it only a 412.
+        open_changes: dict[tuple[str, str | None], str] = {}
         for intent in await self.unfinished():
             answer = wanted(intent)
             is_wanted = await answer if inspect.isawaitable(answer) else answer
@@ -136,22 +164,41 @@ class Intents:
                     record = await self._find(intent)
                     if record is None or not is_wanted:
                         continue
-                    outcome: Answer | ReservationError = await self._settle(self.call(), record, record["request"], None, False)
+                    outcome: Answer | ReservationError = await self._resume_in_turn(record, open_changes)
             except ReservationError as error:
                 outcome = error
             yield intent, outcome
 
-    async def _settle(self, call: Call, record: Record, given: SavedRequest, ready: Server | None, respond_async: bool) -> Answer:
+    async def _resume_in_turn(self, record: Record, open_changes: dict[tuple[str, str | None], str]) -> Answer:
+        version = record["path"].lower(), record["request"]["if_match"]
+        if version in open_changes:
+            raise OutcomeUnknown(f"this change waits for the outcome of intent {open_changes[version]!r}; resume again later")
+        until = record.get("retry_until_ms")
+        manner = Manner(retry_for=None if until is None else RetryFor(until / 1000 - time.time()))
+        try:
+            return await self._settle(self.call(manner.retry_for), record, record["request"], None, manner)
+        except OutcomeUnknown:
+            if record["method"] == "PATCH" and not is_given_up(await self._find(record["intent"]) or record):
+                open_changes[version] = record["intent"]
+            raise
+
+    async def _settle(self, call: Call, record: Record, given: SavedRequest, ready: Server | None, manner: Manner) -> Answer:
         """With ``ready``, the record was begun just now with the server's time, so its request can be sent at once."""
         if _is_final(record):
             return self._finish(call, record, given)
         self._expect_policy(record)
         # True while the server cannot have accepted any request under this key.
         is_refused = ready is not None or record["state"] == "correctable"
-        prefer = {"Prefer": "respond-async"} if respond_async else {}
+        prefer = {"Prefer": "respond-async"} if manner.respond_async or manner.hand_over else {}
+        also = (202,) if manner.hand_over else ()
+        is_late = manner.retry_for is not None and manner.retry_for.seconds_left() < 1
+        if is_late:
+            call, prefer = self.call(), {"Prefer": _LATE}
 
         async def attempt() -> Answer:
             nonlocal record, is_refused, ready, prefer
+            if is_late:
+                await self._give_up_unless_known(call, record)
             server, ready = ready, None
             # After a sleep, another process may have continued the intent long ago.
             if server is None or not server.is_recent():
@@ -174,7 +221,7 @@ class Intents:
             success = 201 if record["method"] == "POST" else 200
             try:
                 path, body = record["path"].lower(), record["request"]["body"]  # one request, however the id was typed
-                done = await call.send(record["method"], path, success, headers=headers, body=body, may_send=server.is_recent)
+                done = await call.send(record["method"], path, success, headers=headers, body=body, may_send=server.is_recent, also=also)
             except Inconclusive as inconclusive:
                 is_refused = False
                 if inconclusive.accepted:
@@ -182,6 +229,8 @@ class Intents:
                 raise
             except ReservationError as error:
                 return await self._refuse(call, record, given, error, is_refused)
+            if done.status == 202:
+                return Accepted(cast(Reservation, done.body), done.etag, False, call.attempts)
             answer = SavedAnswer(status=done.status, etag=done.etag, body=done.body)
             return await self._conclude(call, record, given, answer, done.replayed)
 
@@ -194,6 +243,17 @@ class Intents:
                 if stored is not None and _is_final(stored):
                     return self._finish(call, stored, given)
                 raise
+
+    async def _give_up_unless_known(self, call: Call, record: Record) -> None:
+        """After ``retry_for``, only a server that has the key may get the request. It can drop the key between two attempts."""
+        if await ask_for_key(call, record) is None:
+            stored = await self._find(record["intent"]) or record
+            if stored.get("retry_until_ms") == record.get("retry_until_ms"):  # otherwise the caller has asked again meanwhile
+                lost = record.get("lost") or record["state"] == "open"
+                await self._save(record | {"state": "correctable", "given_up": True, "lost": lost})
+            raise OutcomeUnknown(
+                "retry_for has run out, and the server does not know this change; read the reservation", attempts=call.attempts
+            )
 
     def _opened(self, record: Record, given: SavedRequest, server: Server) -> Record:
         """The record as it must be stored before an attempt. ``created_at_ms`` is 0 if the key counts as new."""
@@ -213,6 +273,7 @@ class Intents:
             "replaced": replaced,
             "token": self._settings.token,
             "witness": self._witness,
+            "given_up": False,
         }
 
     async def _refuse(self, call: Call, record: Record, given: SavedRequest, error: ReservationError, is_refused: bool) -> Answer:
@@ -230,6 +291,11 @@ class Intents:
             # After a correction, the version before it may own the key, so restore that one.
             *replaced, request = [*record["replaced"], record["request"]][: len(record["replaced"]) or 1]
             await self._save(record | {"state": "correctable", "request": request, "replaced": replaced})
+        elif error.code == "version-stale":
+            # The server has no such key, and a version never returns. So no earlier attempt can still take effect.
+            stored = await self._find(record["intent"]) or record
+            if is_same(record["intent"], stored["request"], record["request"]):  # otherwise another call has corrected it meanwhile
+                await self._save(record | {"state": "correctable", "given_up": True})
         elif is_refused:
             await self._save(record | {"state": "correctable"})
         raise error

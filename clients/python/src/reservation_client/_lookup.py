@@ -36,8 +36,7 @@ async def find_out(call: Call, record: Record, server: Server, token: str | None
 
     Raises `OutcomeUnknown` if the server cannot tell.
     """
-    operation = "createReservation" if record["method"] == "POST" else "changeReservation"
-    key = await _get(call, f"/idempotency-keys/{quote(record['key'], safe='')}?operation={operation}", is_key_status)
+    key = await ask_for_key(call, record)
     if key is not None:
         state: str = key.body["state"]
         reservation_id = key.body.get("reservation_id")
@@ -56,6 +55,12 @@ async def find_out(call: Call, record: Record, server: Server, token: str | None
     if is_refused or not is_old(record, server) or has_reference and await _is_same_server(call, record, token):
         return None
     raise OutcomeUnknown(f"the server no longer knows the key of this old intent; {CHECK_IT}", attempts=call.attempts)
+
+
+async def ask_for_key(call: Call, record: Record) -> Success | None:
+    """Returns ``None`` if the server does not know the key."""
+    operation = "createReservation" if record["method"] == "POST" else "changeReservation"
+    return await _get(call, f"/idempotency-keys/{quote(record['key'], safe='')}?operation={operation}", is_key_status)
 
 
 def _is_earlier(reservation: dict[str, Any], record: Record) -> bool:

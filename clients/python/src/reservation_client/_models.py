@@ -65,6 +65,8 @@ class Reservation(TypedDict):
     contact: NotRequired[Contact]
     metadata: NotRequired[dict[str, str]]
     differences: NotRequired[Differences]
+    reason: NotRequired[str]
+    reason_text: NotRequired[str]
 
 
 class Booking(TypedDict):

@@ -54,6 +54,12 @@ class Record(TypedDict):
     witness: NotRequired[str | None]
     #: True if an attempt got no response and the server did not know its key. It may still arrive, and book.
     lost: NotRequired[bool]
+    #: The client's time when the intent began, in microseconds. It orders the intents. Absent in records up to 0.19.0.
+    begun_at_us: NotRequired[int]
+    #: The client's time at which the ``retry_for`` of a change ends.
+    retry_until_ms: NotRequired[int | None]
+    #: True if `Client.resume` must not send the change: it got 412, or its ``retry_for`` ended before the server accepted it.
+    given_up: NotRequired[bool]
 
 
 def check(intent: str, value: Any, place: str = "the store") -> Record:
@@ -154,6 +160,9 @@ def _fault(intent: str, value: Any) -> str | None:
         "token": isinstance(value.get("token"), str | None),
         "witness": isinstance(value.get("witness"), str | None),
         "lost": isinstance(value.get("lost", False), bool),
+        "begun_at_us": isinstance(value.get("begun_at_us", 0), int),
+        "retry_until_ms": isinstance(value.get("retry_until_ms"), int | None),
+        "given_up": isinstance(value.get("given_up", False), bool),
     }
     return next((f"its member {name} is missing or wrong" for name, is_right in right.items() if not is_right), None)
 

@@ -1,4 +1,4 @@
-"""The time that a caller gives an order that it hands over."""
+"""The time that a caller gives an order or a change that it hands over."""
 
 import math
 import time
@@ -17,6 +17,11 @@ class RetryFor:
             raise ValueError(wanted)
         self.seconds = max(0, min(seconds, _LONGEST))
         self._began: tuple[float, float] | None = None
+
+    def until_ms(self) -> int:
+        """Its end by the wall clock, which another process can read. This counts as a use."""
+        self._began = self._began or (time.time(), time.monotonic())
+        return int((self._began[0] + self.seconds) * 1000)
 
     def seconds_left(self) -> int:
         """Counts from its first use, and rounds down. Only the wall clock may show a sleep of the machine, but it can be set back."""

@@ -1,7 +1,6 @@
 """Stores for intents and their keys. After a crash, the next call finds the same key there."""
 
 import errno
-import math
 import os
 import re
 import tempfile
@@ -113,10 +112,9 @@ class FileStore:
             return None
 
     def unfinished(self) -> list[str]:
-        """Lists damaged records too, after the others. A file that does not name its own intent is listed by its path."""
+        """Lists damaged records too. A file that does not name its own intent is listed by its path."""
         digests = {found[1] for file in self._folder.iterdir() if (found := _FILE.fullmatch(file.name))}
         records = [self._look(self._last(digest)[1]) for digest in digests]
-        records.sort(key=lambda each: each[1]["created_at_ms"] if each[1] else math.inf)
         return [name for name, record in records if record is None or record["state"] != "final"]
 
     def _look(self, path: Path) -> tuple[str, Record | None]:

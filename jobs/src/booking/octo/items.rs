@@ -37,6 +37,16 @@ struct File {
 }
 
 impl Items {
+    /// Whether the booking shows another product or option than this item, or only other units.
+    pub(super) fn is_other(&self, item_code: &str, booking: &Booking) -> bool {
+        let Some(item) = self.0.get(item_code) else { return false };
+        let differs = |shown: Option<&str>, id: &str| shown.is_some_and(|it| !is_same_id(it, id));
+        let units = booking.active_units();
+        differs(booking.product_id.as_deref(), &item.product)
+            || differs(booking.option_id.as_deref(), &item.option)
+            || (!units.is_empty() && units.iter().all(|it| !is_same_id(&it.unit_id, &item.unit)))
+    }
+
     /// Returns what the reservation of this booking would say; `None` if no item books the same, or
     /// the booking shows too little. `time_zone` finds that of an `item_code`.
     pub(super) fn reservation_details(

@@ -359,7 +359,13 @@ impl Adapter for OctoBookingSystem {
             {
                 Ok(Standing::Ended { booking_id: booking.id })
             }
-            Some(booking) => self.to_lookup_with_catalogue(&booking, context).await?.standing(),
+            Some(found) => {
+                let is_other_item = context
+                    .details
+                    .is_some_and(|ours| self.items.is_other(&ours.item_code, &found));
+                let standing = self.to_lookup_with_catalogue(&found, context).await?.standing()?;
+                Ok(standing.with_other_item(is_other_item))
+            }
             None => Ok(Standing::NotFound),
         }
     }

@@ -554,7 +554,17 @@ impl Adapter for RestBookingSystem {
             return Ok(Standing::NotFound);
         };
         Ok(match row.state {
-            State::Booked => Standing::Booked(row.booking),
+            // Without the item's table, nothing can be compared.
+            State::Booked if context.details.is_none_or(|it| self.lacks_item(&it.item_code)) => {
+                Standing::Booked(row.booking)
+            }
+            State::Booked => {
+                let scope = self.scope(context, context.details);
+                let is_other = self.mapping.booking.has_other_item(&row.json, &scope);
+                // The booking is active all the same, and safety checks rely on seeing that.
+                let is_other = is_other.inspect_err(log_mapping_error).unwrap_or(false);
+                Standing::Booked(row.booking).with_other_item(is_other)
+            }
             State::Refused if !row.has_id(context.booking_id) => Standing::Other,
             State::Cancelled | State::Expired | State::Refused => {
                 Standing::Ended { booking_id: row.booking.booking_id }

@@ -67,6 +67,7 @@ pub(super) struct RowReader {
     id: Template,
     state: Template,
     shown: Vec<(&'static str, Template)>,
+    same_item: Option<Template>,
     /// `state` names `pending`, or passes on the system's own word.
     pub(super) may_be_pending: bool,
     pub(super) names_pending: bool,
@@ -80,8 +81,9 @@ impl RowReader {
     ) -> Result<Self, MappingError> {
         // Without `reference`: an expression that returned it would make every booking ours.
         const NAMES: [&str; 2] = ["row", "item"];
-        let mut table = node
-            .into_strict_table(&[&["reference", "id", "state"][..], &COMPARED_FIELDS].concat())?;
+        let mut table = node.into_strict_table(
+            &[&["reference", "id", "state", "same_item"][..], &COMPARED_FIELDS].concat(),
+        )?;
         let mut reference = None;
         if has_find || table.fields.contains_key("reference") {
             let node = table.required("reference", "such as \"= row.reference\"")?;
@@ -110,11 +112,24 @@ impl RowReader {
             Some(Template::read_computed(table.optional(name)?, &NAMES, uses).map(|t| (name, t)))
         });
         let shown = shown.collect::<Result<_, _>>()?;
-        Ok(Self { reference, id, state, shown, may_be_pending, names_pending })
+        let same_item = table.optional("same_item");
+        let same_item =
+            same_item.map(|node| Template::read_computed(node, &NAMES, uses)).transpose()?;
+        Ok(Self { reference, id, state, shown, same_item, may_be_pending, names_pending })
     }
 
     pub(super) fn maps_field(&self, field: &str) -> bool {
         self.shown.iter().any(|(name, _)| *name == field)
+    }
+
+    pub(super) fn has_other_item(
+        &self,
+        row: &Value,
+        booking: &VariableScope,
+    ) -> Result<bool, MappingError> {
+        let Some(same_item) = &self.same_item else { return Ok(false) };
+        let scope = booking.union(&VariableScope::of(&json!({"row": row})));
+        Ok(!same_item.evaluate_as(&scope, "true or false", |value| value.as_bool())?)
     }
 
     pub(super) fn id_of(

@@ -66,16 +66,22 @@ impl Shown {
     /// Whether a refresh reports this field. It skips a time that the system has chosen where we
     /// have none, but not one that staff have set since.
     pub(crate) fn differs_from(&self, field: &'static str, ours: &Reservation) -> bool {
-        let is_recorded = || {
-            OldValues::of(&ours.details, ours.differences).is_shown_in(self, field) == Some(true)
-        };
         match field {
             "note" if ours.details.reserved_by == ERASED_NAME => false,
             _ if self.differences(&ours.details).contains(&field) => true,
             _ => {
-                self.own_protocol.is_some() && self.differs(field, &ours.details) && !is_recorded()
+                self.own_protocol.is_some()
+                    && self.differs(field, &ours.details)
+                    && !self.is_recorded(field, ours)
             }
         }
+    }
+
+    /// Whether this field shows what the reservation knows: its recorded difference, or else its
+    /// own value.
+    pub(crate) fn is_recorded(&self, field: &str, ours: &Reservation) -> bool {
+        let known = OldValues::of(&ours.details, ours.differences);
+        CHANGEABLE.contains(&field) && known.is_shown_in(self, field) == Some(true)
     }
 
     /// `ours` with the times that the booking has where we have none.

@@ -17,6 +17,31 @@ const BOOKING_ID_HEADERS: [&str; 6] =
     ["bookingid", "bookingno", "bookingnumber", "予約番号", "予約id", "id"];
 const QUANTITY_HEADERS: [&str; 3] = ["quantity", "qty", "数量"];
 
+/// These columns name a person, who may be called anything.
+const GUEST_HEADERS: [&str; 21] = [
+    "name",
+    "guest",
+    "guestname",
+    "customer",
+    "customername",
+    "contact",
+    "contactname",
+    "reservedby",
+    "fullname",
+    "firstname",
+    "lastname",
+    "surname",
+    "gast",
+    "kunde",
+    "氏名",
+    "名前",
+    "お名前",
+    "予約者",
+    "予約者名",
+    "宿泊者名",
+    "顧客名",
+];
+
 const STATUS_HEADERS: [&str; 4] = ["status", "bookingstatus", "reservationstatus", "state"];
 const CANCELLED_FLAG_HEADERS: [&str; 6] =
     ["cancelled", "canceled", "iscancelled", "iscanceled", "cancelledat", "canceledat"];
@@ -174,6 +199,12 @@ fn is_status_word(text: &str) -> bool {
     STATUS_WORDS.contains(&&*word) || word.starts_with("cancelled") || word.starts_with("canceled")
 }
 
+/// Whether this `field` of a nested `object` names a person. `status.name` does not.
+pub(super) fn is_guest_field(object: &str, field: &str) -> bool {
+    let [object, field] = [object, field].map(normalize_name);
+    GUEST_HEADERS.contains(&&*field) && (field != "name" || GUEST_HEADERS.contains(&&*object))
+}
+
 /// Whether the text is a status of a booking that may not be active.
 pub(super) fn is_unconfirmed_status(text: &str) -> bool {
     is_status_word(text) && !ACTIVE_STATUSES.contains(&&*normalize_name(text))
@@ -236,6 +267,7 @@ impl ColumnLayout {
             _ if let Some(named) = &named => named.contains(&at).then_some(ColumnKind::Status),
             name if STATUS_HEADERS.contains(&name) => Some(ColumnKind::Status),
             name if ACTIVE_FLAG_HEADERS.contains(&name) => Some(ColumnKind::Affirmed),
+            name if GUEST_HEADERS.contains(&name) => None,
             "cancellable" | "cancelable" | "iscancellable" | "cancancel" => None,
             name if CANCELLED_HEADER_HINTS.iter().any(|part| name.contains(part)) => {
                 Some(ColumnKind::MaybeCancelled)

@@ -7,7 +7,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::cells::{extract_references, normalize_name};
-use super::columns::{has_reference_column, is_unconfirmed_status};
+use super::columns::{has_reference_column, is_guest_field, is_unconfirmed_status};
 use super::raw_json::{Level, Object, has_field, write_compact};
 use super::table::{CellForm, Fields, MAX_CELLS, Table};
 use super::{ExportError, ExportFormat, ListError, RowPosition};
@@ -195,11 +195,12 @@ impl JsonWalker<'_> {
         booking: &Object<'_>,
     ) -> Result<Vec<(String, String)>, ListError> {
         let mut statuses = Vec::new();
-        for (_, value) in booking.iter().filter(|(_, value)| value.get().starts_with('{')) {
+        for (outer, value) in booking.iter().filter(|(_, value)| value.get().starts_with('{')) {
             let Level::Object(object) = Level::of(value)? else { continue };
             for (name, value) in object {
                 if let Level::Scalar(Value::String(text)) = Level::of(value)?
                     && is_unconfirmed_status(&text)
+                    && !is_guest_field(outer, &name)
                 {
                     statuses.push((format!("inner {name}"), text));
                     self.check_width(statuses.len())?;

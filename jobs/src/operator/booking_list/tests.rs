@@ -400,8 +400,22 @@ fn a_status_counts_wherever_it_stands() {
         "reference,id,Cancel,cancellable\n%,BK-1,N,true\n@,BK-2,Y,true",
         "reference,id,cancel_reason\n%,BK-1,\n@,BK-2,ill",
         "reference,id,Stage\n@,BK-2,Cancelled by guest",
+        "reference,id,Stage name\n@,BK-2,Cancelled by guest",
+        r#"[{"reference":"@","id":"BK-2","stage":{"name":"cancelled"}}]"#,
     ] {
         assert_eq!(export(text).list.unconfirmed.into_keys().collect::<Vec<_>>(), [ID], "{text}");
+    }
+}
+
+#[test]
+fn the_name_of_a_guest_is_no_status() {
+    for text in [
+        "reference,id,Guest,status\n%,BK-1,Anna,confirmed\n@,BK-2,Cancelled Guest,confirmed",
+        "reference,id,reserved_by\n%,BK-1,Anna\n@,BK-2,Pending",
+        r#"[{"reference":"@","id":"BK-2","customer":{"name":"Cancelled Guest"}}]"#,
+    ] {
+        let list = export(text).list;
+        assert!(list.unconfirmed.is_empty() && !list.ours.is_empty(), "{text}");
     }
 }
 

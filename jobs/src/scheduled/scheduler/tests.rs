@@ -9,7 +9,8 @@ use super::*;
 /// The timeout of these tests, generous enough for a slow machine.
 const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
-const NOTHING_DUE: RunReport = RunReport { sentence: None, settled_nothing: false };
+const NOTHING_DUE: RunReport =
+    RunReport { sentence: None, settled_nothing: false, is_skipped: false };
 
 type Ending = Pin<Box<dyn Future<Output = RunResult> + Send>>;
 
@@ -86,7 +87,11 @@ async fn a_run_counts_even_if_the_booking_system_left_everything_open() {
     let folder = TempDir::new().unwrap();
     let (job, _) = job(&folder, |_| {
         Box::pin(async {
-            Ok(RunReport { sentence: Some("1 unknown".into()), settled_nothing: true })
+            Ok(RunReport {
+                sentence: Some("1 unknown".into()),
+                settled_nothing: true,
+                is_skipped: false,
+            })
         })
     })
     .await;
