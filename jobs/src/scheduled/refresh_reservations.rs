@@ -11,8 +11,7 @@ use entity::tables::refresh_run::{Candidates, ClaimedRun};
 use entity::tables::reservation::{self, Reservation, Status};
 use tokio_util::sync::CancellationToken;
 
-use crate::booking::adapter::{Adapter, Fault};
-use crate::booking::identity::{IdentityCheck, IdentityError, Occasion};
+use crate::booking::adapter::Fault;
 use crate::engine::settle::Settler;
 use crate::limiter::Priority;
 use crate::operator::orphans::{CANCELLED_WITHIN_MS, GoneAs, OrphanLookup};
@@ -47,15 +46,6 @@ pub(super) enum RefreshEnd {
 }
 
 impl RefreshReservations {
-    pub(super) async fn check_booking_system(
-        &self,
-        identity: &IdentityCheck,
-    ) -> Result<(), IdentityError> {
-        let system: &dyn Adapter = &self.settler.unguarded_adapter(Priority::Background);
-        let has_lookups = self.settler.settings().capabilities.lookup;
-        identity.run(Occasion::Action, self.settler.keys(), has_lookups.then_some(system)).await
-    }
-
     /// The longest time for one reservation: its lookup waits for a slot, and its result is stored.
     pub(super) fn max_step_time(&self) -> Duration {
         let settings = self.settler.settings();
