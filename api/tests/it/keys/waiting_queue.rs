@@ -518,12 +518,25 @@ async fn a_probe_without_lookups_waits_for_all_cancellations(case: &Case) {
     let (upstream, next) = cancel_thirty_in_an_outage(case).await;
     upstream.close().await;
     upstream.on_change([vec![Delay(700), Answer]]);
-    let _jobs = case.jobs(&upstream).set("RECOVERY_CALLS", 2).set("BOOKING_TIMEOUT", "4s").spawn();
-    until_at_least(case, 3, "SELECT max(attempt) AS n FROM idempotency_key WHERE unsent_item > ''")
-        .await;
+    let jobs = case.jobs(&upstream).set("RECOVERY_CALLS", 2).set("BOOKING_TIMEOUT", "8s").spawn();
+    // The outage must end between two probes. One that is under way would book immediately.
+    let put_back = "SELECT count(*) AS n FROM idempotency_key \
+         WHERE unsent_item > '' AND attempt >= 3 AND lease_ended_at_ms IS NOT NULL";
+    eventually("a probe has failed", async || {
+        case.pause(&jobs).await;
+        let has_failed = case.database.number(put_back).await == 1;
+        if !has_failed {
+            jobs.resume();
+        }
+        has_failed.then_some(())
+    })
+    .await;
+    // The job may have begun its next round of cancellations, which would then pause.
+    case.database.execute("UPDATE closed_order SET next_check_at_ms = 1").await;
     upstream.open().await;
+    jobs.resume();
     upstream.wait_for_booking(&next).await;
-    assert!(upstream.requests("DELETE").len() >= 30);
+    assert!(upstream.requests("DELETE").len() >= 30, "{}", jobs.log());
 }
 
 async fn a_failing_cancellation_is_not_tried_before_each_order(case: &Case) {
