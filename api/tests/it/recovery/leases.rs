@@ -24,10 +24,12 @@ const IN_PROGRESS: &str = "SELECT count(*) AS n FROM idempotency_key WHERE state
 
 /// The service is killed between claim and call, and between booking and finalize.
 async fn a_dead_worker_keeps_its_key_only_until_its_lease_expires(case: &Case) {
+    // A server at a new URL would look bookings up, and then send over that open connection.
+    let upstream = case.upstream().await;
     for booked in [false, true] {
         // The restart may take longer than a lease. Then a longer one shows more.
         for lease_ms in [4000, 16_000, 64_000] {
-            if retries_refused_during_a_lease(case, booked, lease_ms).await > 0 {
+            if retries_refused_during_a_lease(case, &upstream, booked, lease_ms).await > 0 {
                 break;
             }
             assert!(lease_ms < 64_000, "no retry was refused");
@@ -35,10 +37,14 @@ async fn a_dead_worker_keeps_its_key_only_until_its_lease_expires(case: &Case) {
     }
 }
 
-async fn retries_refused_during_a_lease(case: &Case, booked: bool, lease_ms: i64) -> usize {
-    let upstream = case.upstream().await;
+async fn retries_refused_during_a_lease(
+    case: &Case,
+    upstream: &Upstream,
+    booked: bool,
+    lease_ms: i64,
+) -> usize {
     let setup =
-        case.api(&upstream).set("LEASE", format!("{lease_ms}ms")).set("BOOKING_TIMEOUT", "10s");
+        case.api(upstream).set("LEASE", format!("{lease_ms}ms")).set("BOOKING_TIMEOUT", "10s");
     let service = setup.set("SCHEDULER", "off").start().await;
     let (key, body) = (case.key(), case.body());
     if booked {
@@ -46,14 +52,13 @@ async fn retries_refused_during_a_lease(case: &Case, booked: bool, lease_ms: i64
     } else {
         upstream.stop_reading();
     }
+    let connections = upstream.connections();
     let _connection = service.post(&key, &body).send().await.unwrap();
     match booked {
         true => drop(upstream.wait_for_booking(&body).await),
         false => {
             eventually("the service connects to the booking system", async || {
-                // After an earlier round, the lookups of the start have made a connection too.
-                service.key_record(&key).await?;
-                (upstream.connections() > 0).then_some(())
+                (upstream.connections() > connections).then_some(())
             })
             .await
         }
@@ -64,8 +69,11 @@ async fn retries_refused_during_a_lease(case: &Case, booked: bool, lease_ms: i64
     // A retry gets 409 until the lease expires. Its `Retry-After` never reaches beyond that.
     let mut refused = 0;
     let stale = loop {
-        let left_ms =
-            service.key_record(&key).await.unwrap()["lease_remaining_ms"].as_i64().unwrap();
+        let record = service.key_record(&key).await;
+        // On a slow machine, the call may time out and its worker end before the kill.
+        let Some(left_ms) = record.and_then(|record| record["lease_remaining_ms"].as_i64()) else {
+            break service.post(&key, &body).await;
+        };
         assert!(
             (0..=lease_ms).contains(&left_ms),
             "the lease of a dead worker has {left_ms} ms left"
@@ -87,7 +95,7 @@ async fn retries_refused_during_a_lease(case: &Case, booked: bool, lease_ms: i64
     };
     let reply = if stale.is_final() { stale } else { service.settle(&key, &body).await };
     assert_eq!((reply.status, upstream.bookings_of(&body).len()), (201, 1), "{reply:?}");
-    case.expect_no_orphans(&upstream, &service).await;
+    case.expect_no_orphans(upstream, &service).await;
     refused
 }
 

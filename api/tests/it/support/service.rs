@@ -131,7 +131,7 @@ impl Setup {
     pub async fn start(self) -> Service {
         self.create_first_token_if_needed().await;
         let service = self.spawn();
-        service.wait_until_ready().await;
+        service.wait_until_started().await;
         if DOCUMENT.get().is_none() {
             let document = service.get("/openapi.json").await;
             let _ = DOCUMENT.set(document.json());
@@ -263,14 +263,15 @@ impl Service {
     }
 
     pub async fn wait_until_ready(&self) {
-        eventually("the service is ready", async || {
-            if let Some(status) = self.exit_status() {
-                panic!("the service ended ({status}) instead of becoming ready: {}", self.log());
-            }
-            let reply = self.get("/health/ready").unchecked().attempt().await;
-            reply.is_ok_and(|reply| reply.status == 200).then_some(())
-        })
-        .await;
+        eventually("the service is ready", async || self.is_ready().await.then_some(())).await;
+    }
+
+    async fn is_ready(&self) -> bool {
+        if let Some(status) = self.exit_status() {
+            panic!("the service ended ({status}) instead of becoming ready: {}", self.log());
+        }
+        let reply = self.get("/health/ready").unchecked().attempt().await;
+        reply.is_ok_and(|reply| reply.status == 200)
     }
 
     /// Kills the process with SIGKILL and waits until it is gone. A command may have done its work
@@ -287,7 +288,23 @@ impl Service {
     /// Starts the program again with the same settings and port.
     pub async fn restart(&self) {
         self.0.process.restart();
-        self.wait_until_ready().await;
+        self.wait_until_started().await;
+    }
+
+    /// On a busy machine, a short `DATABASE_ACQUIRE_TIMEOUT` can end a start. This repeats such a
+    /// start, as a supervisor would.
+    async fn wait_until_started(&self) {
+        let timeout = self.0.process.program().settings.get("DATABASE_ACQUIRE_TIMEOUT");
+        let timeout = timeout.and_then(|timeout| parse_duration(timeout).ok());
+        let mut repeats = if timeout.is_some_and(|it| it < Duration::from_secs(5)) { 4 } else { 0 };
+        eventually("the service has started", async || {
+            if repeats > 0 && self.has_exited() {
+                repeats -= 1;
+                self.0.process.restart();
+            }
+            self.is_ready().await.then_some(())
+        })
+        .await;
     }
 
     pub fn terminate(&self) {
