@@ -3,8 +3,8 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 
-# The commit of the last version, 0.18.0.
-RELEASED := 377b683b
+# The commit of the last version, 0.19.0.
+RELEASED := 9e0ea219
 
 CARGO_DENY_VERSION := 0.19.0
 

@@ -72,6 +72,7 @@ releases! {
     release_0_16: "0.16.0" => opens_with_closed_orders_and_a_202,
     release_0_17: "0.17.0" => opens_with_closed_orders_and_a_202,
     release_0_18: "0.18.0" => opens_with_closed_orders_and_a_202,
+    release_0_19: "0.19.0" => opens_with_closed_orders_and_a_202,
 }
 
 tests!(both [migration_up_says_what_it_did] sqlite [the_default_file_of_an_open_server_upgrades_by_the_printed_steps]);
