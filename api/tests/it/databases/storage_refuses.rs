@@ -171,7 +171,8 @@ async fn a_database_file_can_be_replaced_while_the_service_runs(case: &Case) {
     service.kill_9();
     service.restart().await;
     for (key, body) in [(&first_key, &first_body), (&key, &body)] {
-        assert!(service.post(key, body).await.is_replay());
+        let reply = service.settle(key, body).await;
+        assert!(reply.is_replay(), "{reply:?}");
         assert_eq!(upstream.bookings_of(body).len(), 1);
     }
 }
