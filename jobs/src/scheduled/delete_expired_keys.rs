@@ -2,6 +2,7 @@
 //! time is up. It also shortens long call logs, looks for active bookings of closed orders, and
 //! copies SQLite's write-ahead log into the main file.
 
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use entity::database::StoreError;
@@ -11,6 +12,7 @@ use entity::tables::broken_promise;
 use entity::tables::call_log_cleanup::{self, OrphanSweep};
 use entity::tables::standing_booking;
 use entity::tables::webhook;
+use futures_util::future::BoxFuture;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -28,7 +30,7 @@ pub struct DeleteExpiredKeys {
     pub batch: u64,
     /// Shortest pause between two batches, for other users of the database.
     pub pause: Duration,
-    /// After this long, each remaining step gets one batch, and the next run goes on.
+    /// After this long, a step gets only its first batch, and the next run goes on.
     pub time_limit: Duration,
     /// `KEY_RETENTION`. A call log entry is deleted once it is this old and its key is gone, so a
     /// log usually goes with its key.
@@ -76,7 +78,7 @@ impl DeleteExpiredKeys {
     }
 
     /// The keys get two thirds of the time first, and at the end what the other steps have left.
-    /// So a backlog of keys cannot keep a closed order with a booking from being reported.
+    /// Those steps take turns, so no backlog can keep a closed order with a booking from being reported.
     ///
     /// Runs the later steps also after a failed sweep, logs each failure, and then returns one of
     /// them. The sweep of a huge call log may exceed a `statement_timeout` until a later step has
@@ -84,6 +86,7 @@ impl DeleteExpiredKeys {
     pub async fn run_once(&self, stop: &CancellationToken) -> Result<CleanupReport, StoreError> {
         let mut pace = Pace {
             began: BootInstant::now(),
+            wasted: Duration::ZERO,
             time_limit: self.time_limit,
             pause: self.pause,
             stop,
@@ -93,31 +96,26 @@ impl DeleteExpiredKeys {
         let rows = self.batch * 10;
         broken_promise::delete_resolved(db).await?;
         self.keys.delete_obsolete_approval_rows().await?;
-        let expire = || self.keys.expire(self.batch);
+        let expire = [Step::new(self.batch, |keys| self.keys.expire(keys))];
         let time_for_keys = self.time_limit / 3 * 2;
-        let mut keys = pace.in_batches_until(time_for_keys, self.batch, expire).await?;
-        let may_have_more_keys = pace.began.elapsed() >= time_for_keys;
+        let [keys] = pace.take_turns(time_for_keys, &expire).await;
+        let mut keys = keys?;
+        let may_have_more_keys = pace.used() >= time_for_keys;
         let orphans = OrphanSweep::new(db, retention_ms);
-        let orphaned = pace
-            .in_batches(rows, || orphans.delete_next(rows))
-            .await
-            .inspect_err(log_failure("delete old call log entries"));
-        let references = pace
-            .in_batches(rows, || booking_reference::delete_orphaned(db, retention_ms, rows))
-            .await
-            .inspect_err(log_failure("delete old booking references"));
-        let events = pace
-            .in_batches(rows, || webhook::delete_obsolete_events(db, rows))
-            .await
-            .inspect_err(log_failure("delete old webhook events"));
-        let notes = pace
-            .in_batches(rows, || standing_booking::delete_cancelled(db, rows))
-            .await
-            .inspect_err(log_failure("delete notes on cancelled bookings"));
-        let reviewed = pace
-            .in_batches(self.batch, || standing_booking::review_closed_orders(db, self.batch))
-            .await
-            .inspect_err(log_failure("review closed orders"));
+        let steps = [
+            Step::new(rows, |rows| orphans.delete_next(rows)),
+            Step::new(rows, |rows| booking_reference::delete_orphaned(db, retention_ms, rows)),
+            Step::new(rows, |rows| webhook::delete_obsolete_events(db, rows)),
+            Step::new(rows, |rows| standing_booking::delete_cancelled(db, rows)),
+            Step::new(self.batch, |orders| standing_booking::review_closed_orders(db, orders)),
+        ];
+        let [orphaned, references, events, notes, reviewed] =
+            pace.take_turns(self.time_limit, &steps).await;
+        let orphaned = orphaned.inspect_err(log_failure("delete old call log entries"));
+        let references = references.inspect_err(log_failure("delete old booking references"));
+        let events = events.inspect_err(log_failure("delete old webhook events"));
+        let notes = notes.inspect_err(log_failure("delete notes on cancelled bookings"));
+        let reviewed = reviewed.inspect_err(log_failure("review closed orders"));
         // This follows the sweeps, because the logs that an earlier release has left may take
         // several runs.
         let surplus = self
@@ -125,7 +123,8 @@ impl DeleteExpiredKeys {
             .await
             .inspect_err(log_failure("shorten long call logs"));
         if may_have_more_keys && pace.has_time() {
-            keys += pace.in_batches(self.batch, expire).await?;
+            let [more] = pace.take_turns(self.time_limit, &expire).await;
+            keys += more?;
         }
         db.checkpoint().await.inspect_err(log_failure("checkpoint"))?;
         let (orphaned, references, events, notes) = (orphaned?, references?, events?, notes?);
@@ -162,55 +161,76 @@ impl DeleteExpiredKeys {
 /// Keeps one run within its time limit, and pauses between its batches.
 struct Pace<'a> {
     began: BootInstant,
+    /// The time of failed batches.
+    wasted: Duration,
     time_limit: Duration,
     pause: Duration,
     stop: &'a CancellationToken,
 }
 
 impl Pace<'_> {
+    fn used(&self) -> Duration {
+        self.began.elapsed().saturating_sub(self.wasted)
+    }
+
     fn has_time(&self) -> bool {
-        !self.stop.is_cancelled() && self.began.elapsed() < self.time_limit
+        !self.stop.is_cancelled() && self.used() < self.time_limit
     }
 
-    /// Like [`Self::in_batches_until`], with all the time that the run has left.
-    async fn in_batches<E, F: Future<Output = Result<u64, E>>>(
-        &mut self,
-        full: u64,
-        delete: impl Fn() -> F,
-    ) -> Result<u64, E> {
-        self.in_batches_until(self.time_limit, full, delete).await
-    }
-
-    /// Deletes batches until one has fewer than `full` rows, or the run has lasted for `limit`.
-    /// Waiting for an empty batch would never end on a busy service, where rows expire during every
-    /// pause. The first batch runs however late it is, unless the process is stopping.
+    /// Gives each step one batch in turn, until none has rows left or the run has lasted for `limit`.
+    /// The first round runs however late it is, unless the process is stopping. Returns the rows of
+    /// each step.
     ///
-    /// The time of a failed batch does not count. A long `statement_timeout` would otherwise use up
-    /// every run before its later steps.
-    async fn in_batches_until<E, F: Future<Output = Result<u64, E>>>(
+    /// A step ends at a batch that is not full. Waiting for an empty one would never end on a busy
+    /// service, where rows expire during every pause.
+    ///
+    /// A step also ends at a failure, whose time does not count. A long `statement_timeout` would
+    /// otherwise use up every run.
+    async fn take_turns<const N: usize>(
         &mut self,
         limit: Duration,
-        full: u64,
-        delete: impl Fn() -> F,
-    ) -> Result<u64, E> {
-        let mut all = 0;
-        while !self.stop.is_cancelled() {
-            let batch_began = Instant::now();
-            let used_before = self.began.elapsed();
-            let deleted = delete().await.inspect_err(|_| {
-                let wasted = self.began.elapsed() - used_before;
-                self.time_limit = self.time_limit.saturating_add(wasted);
-            })?;
-            all += deleted;
-            if deleted < full {
-                break;
-            }
-            pause_after_batch(batch_began, self.pause, self.stop).await;
-            if self.began.elapsed() >= limit {
-                break;
+        steps: &[Step<'_>; N],
+    ) -> [Result<u64, StoreError>; N] {
+        let mut results = [const { Ok(0) }; N];
+        let mut open = VecDeque::from_iter(steps.iter().zip(&mut results));
+        let mut turns = 0;
+        while let Some((step, result)) = open.pop_front()
+            && !self.stop.is_cancelled()
+            && (turns < N || self.used() < limit)
+        {
+            turns += 1;
+            let (batch_began, used_before) = (Instant::now(), self.began.elapsed());
+            match (step.batch)(step.size).await {
+                Ok(rows) => {
+                    *result = Ok(result.as_ref().map_or(0, |all| all + rows));
+                    if rows >= step.size {
+                        pause_after_batch(batch_began, self.pause, self.stop).await;
+                        open.push_back((step, result));
+                    }
+                }
+                Err(error) => {
+                    self.wasted += self.began.elapsed() - used_before;
+                    *result = Err(error);
+                }
             }
         }
-        Ok(all)
+        results
+    }
+}
+
+/// Work that the job does in batches.
+struct Step<'a> {
+    size: u64,
+    /// Takes the size, and returns how many rows it has dealt with.
+    batch: Box<dyn Fn(u64) -> BoxFuture<'a, Result<u64, StoreError>> + Send + Sync + 'a>,
+}
+
+impl<'a> Step<'a> {
+    fn new<F: Future<Output = Result<u64, StoreError>> + Send + 'a>(
+        size: u64,
+        batch: impl Fn(u64) -> F + Send + Sync + 'a,
+    ) -> Self {
+        Self { size, batch: Box::new(move |size| Box::pin(batch(size))) }
     }
 }
 
@@ -229,18 +249,33 @@ mod tests {
     use super::*;
     use crate::process::boot_clock::skip_for_test;
 
+    fn pace(stop: &CancellationToken) -> Pace<'_> {
+        let (began, zero) = (BootInstant::now(), Duration::ZERO);
+        Pace { began, wasted: zero, time_limit: TIME_LIMIT, pause: zero, stop }
+    }
+
+    /// Each batch of ten takes `seconds`, and finds `rows` or fails.
+    fn step(seconds: u64, rows: Option<u64>) -> Step<'static> {
+        Step::new(10, move |_| async move {
+            skip_for_test(Duration::from_secs(seconds));
+            rows.ok_or_else(StoreError::timed_out)
+        })
+    }
+
     #[tokio::test]
     async fn only_a_batch_that_succeeds_uses_up_the_time_of_a_run() {
         let stop = &CancellationToken::new();
-        let mut pace =
-            Pace { began: BootInstant::now(), time_limit: TIME_LIMIT, pause: Duration::ZERO, stop };
-        let after_a_minute = async |result: Result<u64, ()>| {
-            skip_for_test(Duration::from_secs(60));
-            result
-        };
-        assert_eq!(pace.in_batches(10, || after_a_minute(Err(()))).await, Err(()));
-        assert!(pace.has_time());
-        assert_eq!(pace.in_batches(10, || after_a_minute(Ok(3))).await, Ok(3));
+        let mut pace = pace(stop);
+        let rows = pace.take_turns(TIME_LIMIT, &[step(60, None), step(20, Some(10))]).await;
+        assert_eq!(rows.map(Result::ok), [None, Some(30)]);
         assert!(!pace.has_time());
+    }
+
+    #[tokio::test]
+    async fn steps_with_a_backlog_share_the_time() {
+        let stop = &CancellationToken::new();
+        let steps = [step(9, Some(10)), step(0, Some(3)), step(9, Some(10))];
+        let rows = pace(stop).take_turns(TIME_LIMIT, &steps).await;
+        assert_eq!(rows.map(Result::unwrap), [30, 3, 30]);
     }
 }
