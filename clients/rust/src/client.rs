@@ -17,7 +17,7 @@ use crate::response::Success;
 use crate::retry_for::RetryFor;
 use crate::server::Server;
 use crate::store::NoStore;
-use crate::unfinished::{is_given_up, oldest_first};
+use crate::unfinished::{is_given_up, is_store_failure, oldest_first};
 use crate::{
     Booking, ChangeReservation, Error, Extras, IntentRecord, IntentStore, NewReservation, Problem,
     Reservation, SavedAnswer, SavedRequest,
@@ -372,12 +372,13 @@ impl Client {
     /// The error of the store.
     pub fn unfinished(&self) -> std::io::Result<Vec<String>> {
         // The client sorts and filters, so that a store of the caller needs neither. `resume`
-        // reports a record that cannot be read.
-        let listed = self.store.unfinished()?.into_iter().map(|intent| {
-            let record = self.stored(&intent).ok().flatten();
-            (intent, record)
-        });
-        Ok(oldest_first(listed.collect()))
+        // reports a damaged record. After another failure, the order of the intents is unknown.
+        let listed =
+            self.store.unfinished()?.into_iter().map(|intent| match self.stored(&intent) {
+                Err(Error::Store { source, .. }) if is_store_failure(&source) => Err(source),
+                record => Ok((intent, record.ok().flatten())),
+            });
+        Ok(oldest_first(listed.collect::<Result<_, _>>()?))
     }
 
     /// Continues all unfinished intents, oldest first, with their stored requests. Call it after a
@@ -399,7 +400,12 @@ impl Client {
         let mut open_changes = HashMap::new();
         for intent in self.unfinished()? {
             let outcome = if wanted(&intent) {
-                self.resume_in_turn(&intent, &mut open_changes).await
+                let outcome = self.resume_in_turn(&intent, &mut open_changes).await;
+                if matches!(&outcome, Err(Error::Store { source, .. }) if is_store_failure(source))
+                {
+                    open_changes.insert(None, intent.clone());
+                }
+                outcome
             } else {
                 // Fails for a damaged record: the program may not know the name under which it is
                 // listed.
@@ -414,7 +420,7 @@ impl Client {
     /// there is no such intent.
     ///
     /// Use it to learn each outcome at once, because [`Client::resume`] returns only after the last
-    /// intent. After [`Error::OutcomeUnknown`], do not go on to a later change of that reservation,
+    /// intent. After [`Error::OutcomeUnknown`] or [`Error::Store`], do not go on to a later change of that reservation,
     /// or the earlier one may get 412.
     ///
     /// # Errors
@@ -424,16 +430,19 @@ impl Client {
     }
 
     /// `open_changes` has the open change of each version of a reservation. A later change of that
-    /// version would leave it only a 412.
+    /// version would leave it only a 412. Under `None` it has an intent whose store has failed, for
+    /// which every change waits.
     async fn resume_in_turn(
         &self,
         intent: &str,
-        open_changes: &mut HashMap<(String, String), String>,
+        open_changes: &mut HashMap<Option<(String, String)>, String>,
     ) -> Result<Option<Answer>, Error> {
         let Some(record) = self.stored(intent)? else { return Ok(None) };
         let version =
             record.request.if_match.clone().map(|etag| (record.path.to_ascii_lowercase(), etag));
-        if let Some(earlier) = version.as_ref().and_then(|version| open_changes.get(version)) {
+        if version.is_some()
+            && let Some(earlier) = open_changes.get(&version).or_else(|| open_changes.get(&None))
+        {
             let reason = format!(
                 "this change waits for the outcome of intent {earlier:?}; resume again later"
             );
@@ -444,7 +453,8 @@ impl Client {
         let outcome = self
             .continue_with(record, request, None, Manner { retry_for, ..Manner::default() })
             .await;
-        if let (Some(version), Err(Error::OutcomeUnknown { .. })) = (version, &outcome)
+        if version.is_some()
+            && matches!(outcome, Err(Error::OutcomeUnknown { .. }))
             && !self.stored(intent)?.as_ref().is_some_and(is_given_up)
         {
             open_changes.insert(version, intent.to_owned());

@@ -1,5 +1,6 @@
 //! Which intents `resume` continues, and in which order.
 
+use std::io;
 use std::sync::{Mutex, PoisonError};
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -27,6 +28,11 @@ pub(crate) fn oldest_first(mut listed: Vec<(String, Option<IntentRecord>)>) -> V
         None => (u64::MAX, true, 0),
     });
     listed.into_iter().map(|(intent, _)| intent).collect()
+}
+
+/// Whether the store may work at the next call. It will not for a damaged record or a missing method.
+pub(crate) fn is_store_failure(error: &io::Error) -> bool {
+    !matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::Unsupported)
 }
 
 /// Releases up to 0.19.0 keep the mark when they send the request again.

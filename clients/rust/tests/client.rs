@@ -3,6 +3,8 @@
 use std::fs;
 use std::net::TcpListener;
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI32, Ordering};
 use std::time::{Duration, SystemTime};
 
 use reservation_client::{
@@ -175,6 +177,48 @@ async fn one_intent_can_be_resumed() {
         ),
         "{outcome:?}"
     );
+}
+
+#[tokio::test]
+async fn a_later_change_does_not_overtake_one_whose_store_has_failed() {
+    /// Fails at one read of the intent `time`.
+    struct Failing(MemoryStore, Arc<AtomicI32>);
+    impl IntentStore for Failing {
+        fn begin_intent(&self, record: &IntentRecord) -> std::io::Result<IntentRecord> {
+            self.0.begin_intent(record)
+        }
+
+        fn save_intent(&self, record: &IntentRecord) -> std::io::Result<IntentRecord> {
+            self.0.save_intent(record)
+        }
+
+        fn find_intent(&self, intent: &str) -> std::io::Result<Option<IntentRecord>> {
+            if intent == "time" && self.1.fetch_sub(1, Ordering::Relaxed) == 0 {
+                return Err(std::io::Error::other("the store is down"));
+            }
+            self.0.find_intent(intent)
+        }
+
+        fn unfinished(&self) -> std::io::Result<Vec<String>> {
+            self.0.unfinished()
+        }
+    }
+    let reads_left = Arc::new(AtomicI32::new(-1));
+    let store = Failing(MemoryStore::default(), Arc::clone(&reads_left));
+    let client = Client::new(NO_SERVER, store).expect("a client").deadline(Duration::ZERO);
+    let change = ChangeReservation { quantity: Some(2), ..Default::default() };
+    for intent in ["time", "note"] {
+        client.change(intent, "1", &change, "\"1\"").await.expect_err("no time");
+    }
+    reads_left.store(0, Ordering::Relaxed);
+    client.unfinished().expect_err("the order is unknown");
+
+    reads_left.store(1, Ordering::Relaxed);
+    let outcomes = client.resume(|_| true).await.expect("a list");
+    let [(_, Err(Error::Store { .. })), (_, Err(held))] = &*outcomes else {
+        panic!("{outcomes:?}")
+    };
+    assert!(held.to_string().contains("waits for the outcome of intent \"time\""), "{held}");
 }
 
 /// The folders hold records that earlier releases stored. They are named after the state that

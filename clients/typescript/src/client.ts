@@ -1,8 +1,8 @@
 /** The client: creates, changes, cancels, reads, looks up and resumes reservations. */
 import { Call, type Outgoing } from "./call.js";
 import { cancelOrder, ensure } from "./ensure.js";
-import { OutcomeUnknown } from "./errors.js";
-import { Intents, type Manner, type Reply } from "./intents.js";
+import { OutcomeUnknown, ReservationError } from "./errors.js";
+import { ANY_VERSION, Intents, type Manner, type Reply } from "./intents.js";
 import { isBooking, isReservation, type Booking, type ChangeReservation, type NewReservation, type Reservation } from "./models.js";
 import { reservationPath } from "./outcome.js";
 import { readRetryFor, type HandOverOptions } from "./retry-for.js";
@@ -183,6 +183,7 @@ export class Client {
         const answer = await this.#intents.resume(intent, isWanted, openChanges);
         if (answer !== undefined) yield { intent, answer };
       } catch (error) {
+        if (isWanted && !(error instanceof ReservationError)) openChanges.set(ANY_VERSION, intent);
         yield { intent, error };
       }
     }

@@ -1,7 +1,7 @@
 /** What happens under an intent: one key, one request, one outcome. */
 import { Call, type Outgoing } from "./call.js";
 import type { Answer } from "./client.js";
-import { IntentMismatch, KeyReused, NeedsCorrection, OutcomeUnknown, refusal, Rejected, ReservationError } from "./errors.js";
+import { DamagedRecord, IntentMismatch, KeyReused, NeedsCorrection, OutcomeUnknown, refusal, Rejected, ReservationError } from "./errors.js";
 import { encode } from "./json.js";
 import { createKey, fingerprint } from "./key.js";
 import { isReservation, type Reservation } from "./models.js";
@@ -13,6 +13,9 @@ import { isOld, isRecent, Server, type ServerFacts } from "./server.js";
 import type { Settings } from "./settings.js";
 import { check, isUnsent, type AnyStore, type IntentRecord, type SavedAnswer, type SavedRequest } from "./store.js";
 import { isGivenUp, nextTimeUs, oldestFirst, renewed, type Listed } from "./unfinished.js";
+
+/** Stands for the version of an intent whose store has failed, so that every later change waits for it. */
+export const ANY_VERSION = "*";
 
 /** How one call sends the request of an intent. */
 export interface Manner {
@@ -97,7 +100,7 @@ export class Intents {
       const record = await this.#find(intent);
       if (record === undefined || !isWanted) return undefined;
       const version = `${record.path.toLowerCase()} ${record.request.if_match}`;
-      const earlier = openChanges.get(version);
+      const earlier = record.method === "PATCH" ? (openChanges.get(version) ?? openChanges.get(ANY_VERSION)) : undefined;
       if (earlier !== undefined) throw new OutcomeUnknown(`this change waits for the outcome of intent ${JSON.stringify(earlier)}; resume again later`);
       const until = record.retry_until_ms;
       try {
@@ -113,8 +116,15 @@ export class Intents {
   async unfinished(): Promise<string[]> {
     if (!this.#store.unfinished) throw new TypeError("the store has no method unfinished");
     const listed: Listed[] = [];
-    // `resume` reports a record that cannot be read.
-    for (const intent of await this.#store.unfinished()) listed.push([intent, await this.#find(intent).catch(() => undefined)]);
+    for (const intent of await this.#store.unfinished()) {
+      try {
+        listed.push([intent, await this.#find(intent)]);
+      } catch (error) {
+        // `resume` reports a damaged record. After another failure, the order of the intents is unknown.
+        if (!(error instanceof DamagedRecord)) throw error;
+        listed.push([intent, undefined]);
+      }
+    }
     return oldestFirst(listed);
   }
 

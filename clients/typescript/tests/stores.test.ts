@@ -309,3 +309,21 @@ test("the client sorts a store's intents although they began in one millisecond"
   for (const intent of "cab") await assert.rejects(client.create(intent, ROOM), /deadline/);
   assert.deepEqual(await client.unfinished(), [..."cab"]);
 });
+
+test("a later change does not overtake one whose store has failed", async () => {
+  const store = new MemoryStore();
+  const client = new Client("http://shop.test", store, { deadline: 0 });
+  for (const intent of ["time", "note"]) await assert.rejects(client.change(intent, MADE.id, { note: intent }, '"1"'), /deadline/);
+  const find = store.find.bind(store);
+  let readsLeft = 0;
+  store.find = async (intent) => {
+    if (intent === "time" && readsLeft-- === 0) throw new Error("the store is down");
+    return find(intent);
+  };
+  await assert.rejects(client.unfinished(), /the store is down/);
+
+  readsLeft = 1;
+  const errors: string[] = [];
+  for await (const { error } of client.resume(() => true)) errors.push(String(error));
+  assert.match(errors.join(), /the store is down,.*waits for the outcome of intent "time"/);
+});
