@@ -46,7 +46,7 @@ impl AcceptedRequest {
         let missed_deadline = is_released
             && is_by_service
             && deadline_ms <= key.now_ms
-            && !is_unwanted(keys, key).await?;
+            && !was_unwanted(keys, key, deadline_ms).await?;
         Ok(Some(Self {
             at: Timestamp::from_millis(first_202.at_ms).into(),
             deadline: Timestamp::from_millis(deadline_ms).into(),
@@ -70,14 +70,16 @@ impl AcceptedRequest {
     }
 }
 
-/// Whether its order is closed, or another request has booked it. The service then releases a key
-/// before its deadline, and the key does not say when.
-async fn is_unwanted(keys: &Keys, key: &Record) -> Result<bool, StoreError> {
+/// Whether its order was closed by this time, or another request had begun to book it. The service
+/// then releases a key before its deadline, and the key does not say when.
+async fn was_unwanted(keys: &Keys, key: &Record, at_ms: i64) -> Result<bool, StoreError> {
     let Some(number) = stored_details(key).ok().and_then(|details| details.client_reference) else {
         return Ok(false);
     };
     let order = OrderId { account: key.account.clone(), number };
-    Ok(keys.closed_order(&order).await?.is_some()
+    Ok(keys.closed_order(&order).await?.is_some_and(|closed| closed.closed_at_ms <= at_ms)
         || (order.digest() == key.digest
-            && reservation::of_order(keys.db(), &order.account, &order.number).await?.is_some()))
+            && reservation::of_order(keys.db(), &order.account, &order.number)
+                .await?
+                .is_some_and(|booked| booked.created_at_ms <= at_ms)))
 }

@@ -6,6 +6,7 @@ tests!(both [
     a_rejected_reservation_says_why,
     only_a_request_that_missed_its_deadline_says_so,
     an_order_that_another_request_has_booked_has_missed_no_deadline,
+    a_cancellation_after_the_deadline_keeps_the_reason,
 ] sqlite [
     the_document_explains_each_status_and_leaves_the_reasons_open,
 ]);
@@ -87,6 +88,27 @@ async fn an_order_that_another_request_has_booked_has_missed_no_deadline(case: &
     let later = "UPDATE idempotency_key SET created_at_ms = created_at_ms - 7200000, \
          accepted_at_ms = accepted_at_ms - 7200000, retry_until_ms = retry_until_ms - 7200000";
     case.database.execute(later).await;
+    // Had the other request come after the deadline, this one would have missed it.
+    assert_eq!(why(&service, &id).await, json!({"status": "released", "reason": "deadline"}));
+    case.database.execute("UPDATE reservation SET created_at_ms = created_at_ms - 7200000").await;
+    assert_eq!(why(&service, &id).await, json!({"status": "released"}));
+}
+
+async fn a_cancellation_after_the_deadline_keeps_the_reason(case: &Case) {
+    let (upstream, service) = case.start_without_scheduler().await;
+    let order = json!({"client_reference": "order-1"});
+    let body = changed(&case.body(), order.clone());
+    upstream.on_post(&body, [vec![Status(401)]]);
+    let id = service.post(&case.key(), &body).prefer("respond-async, retry-for=3600").await.id();
+    case.wait_for_workers().await;
+    let later = "UPDATE idempotency_key SET created_at_ms = created_at_ms - 7200000, \
+         accepted_at_ms = accepted_at_ms - 7200000, retry_until_ms = retry_until_ms - 7200000";
+    case.database.execute(later).await;
+    case.expire_leases().await;
+    case.jobs(&upstream).arguments(["--once", "--job", "release"]).run().await;
+    service.request("POST", "/reservations/cancel").json(&order).await.expect_no_content();
+    assert_eq!(why(&service, &id).await, json!({"status": "released", "reason": "deadline"}));
+    case.database.execute("UPDATE closed_order SET closed_at_ms = closed_at_ms - 7200000").await;
     assert_eq!(why(&service, &id).await, json!({"status": "released"}));
 }
 
