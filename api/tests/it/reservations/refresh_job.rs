@@ -184,6 +184,7 @@ async fn it_writes_nothing_but_a_cancellation_into_a_reservation(case: &Case) {
     let differs = |at: usize| format!("booking_differs {} quantity", ids[at]);
     assert_eq!(findings(&desk.service).await, [differs(2), differs(1)]);
     desk.service.request("POST", &format!("/reservations/{}/refresh", ids[1])).await;
+    assert_eq!(findings(&desk.service).await, [differs(2)]);
     desk.run().await;
     assert_eq!(findings(&desk.service).await, [differs(2)]);
 }
@@ -351,6 +352,7 @@ async fn every_refresh_compares_the_item_but_no_name(case: &Case) {
     for (item, expected) in [
         (ours.parse().unwrap(), json!([])),
         (Value::Null, json!([])),
+        (json!(""), json!([])),
         (json!("SUITE"), json!(["item_code"])),
     ] {
         desk.staff_set(&id, json!({"item_code": item, "reserved_by": "Kim"}));
