@@ -371,14 +371,22 @@ impl Client {
     /// # Errors
     /// The error of the store.
     pub fn unfinished(&self) -> std::io::Result<Vec<String>> {
-        // The client sorts and filters, so that a store of the caller needs neither. `resume`
-        // reports a damaged record. After another failure, the order of the intents is unknown.
-        let listed =
-            self.store.unfinished()?.into_iter().map(|intent| match self.stored(&intent) {
-                Err(Error::Store { source, .. }) if is_store_failure(&source) => Err(source),
-                record => Ok((intent, record.ok().flatten())),
-            });
-        Ok(oldest_first(listed.collect::<Result<_, _>>()?))
+        self.list_unfinished().map(|(intents, _)| intents)
+    }
+
+    /// The client sorts and filters, so that a store of the caller needs neither. It also returns
+    /// the intents whose place is unknown, because the store failed.
+    fn list_unfinished(&self) -> std::io::Result<(Vec<String>, Vec<String>)> {
+        let (mut listed, mut failed) = (Vec::new(), Vec::new());
+        for intent in self.store.unfinished()? {
+            // `resume` reports a record that cannot be read.
+            let record = self.stored(&intent);
+            if record.as_ref().is_err_and(is_store_failure) {
+                failed.push(intent.clone());
+            }
+            listed.push((intent, record.ok().flatten()));
+        }
+        Ok((oldest_first(listed), failed))
     }
 
     /// Continues all unfinished intents, oldest first, with their stored requests. Call it after a
@@ -398,11 +406,12 @@ impl Client {
     ) -> std::io::Result<Vec<(String, Result<Answer, Error>)>> {
         let mut outcomes = Vec::new();
         let mut open_changes = HashMap::new();
-        for intent in self.unfinished()? {
+        let (intents, failed) = self.list_unfinished()?;
+        open_changes.extend(failed.into_iter().find(|it| wanted(it)).map(|it| (None, it)));
+        for intent in intents {
             let outcome = if wanted(&intent) {
                 let outcome = self.resume_in_turn(&intent, &mut open_changes).await;
-                if matches!(&outcome, Err(Error::Store { source, .. }) if is_store_failure(source))
-                {
+                if outcome.as_ref().is_err_and(is_store_failure) {
                     open_changes.insert(None, intent.clone());
                 }
                 outcome
@@ -440,12 +449,15 @@ impl Client {
         let Some(record) = self.stored(intent)? else { return Ok(None) };
         let version =
             record.request.if_match.clone().map(|etag| (record.path.to_ascii_lowercase(), etag));
+        let failed = open_changes
+            .get(&None)
+            .map(|it| format!(", because the store failed for intent {it:?}"));
+        let earlier =
+            || open_changes.get(&version).map(|it| format!(" for the outcome of intent {it:?}"));
         if version.is_some()
-            && let Some(earlier) = open_changes.get(&version).or_else(|| open_changes.get(&None))
+            && let Some(why) = failed.or_else(earlier)
         {
-            let reason = format!(
-                "this change waits for the outcome of intent {earlier:?}; resume again later"
-            );
+            let reason = format!("this change waits{why}; resume again later");
             return Err(unknown(reason, 0).with_intent(intent));
         }
         let request = record.request.clone();

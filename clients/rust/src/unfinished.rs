@@ -7,7 +7,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use crate::intents::is_unsent;
 use crate::request::is_same;
 use crate::server::to_ms;
-use crate::{IntentRecord, SavedRequest, State};
+use crate::{Error, IntentRecord, SavedRequest, State};
 
 /// Our wall clock, but always later than for the last intent. The server's has only seconds, and
 /// may be out of reach.
@@ -31,8 +31,9 @@ pub(crate) fn oldest_first(mut listed: Vec<(String, Option<IntentRecord>)>) -> V
 }
 
 /// Whether the store may work at the next call. It will not for a damaged record or a missing method.
-pub(crate) fn is_store_failure(error: &io::Error) -> bool {
-    !matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::Unsupported)
+pub(crate) fn is_store_failure(error: &Error) -> bool {
+    let Error::Store { source, .. } = error else { return false };
+    !matches!(source.kind(), io::ErrorKind::InvalidData | io::ErrorKind::Unsupported)
 }
 
 /// Releases up to 0.19.0 keep the mark when they send the request again.

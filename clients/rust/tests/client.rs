@@ -210,15 +210,14 @@ async fn a_later_change_does_not_overtake_one_whose_store_has_failed() {
     for intent in ["time", "note"] {
         client.change(intent, "1", &change, "\"1\"").await.expect_err("no time");
     }
-    reads_left.store(0, Ordering::Relaxed);
-    client.unfinished().expect_err("the order is unknown");
-
-    reads_left.store(1, Ordering::Relaxed);
-    let outcomes = client.resume(|_| true).await.expect("a list");
-    let [(_, Err(Error::Store { .. })), (_, Err(held))] = &*outcomes else {
-        panic!("{outcomes:?}")
-    };
-    assert!(held.to_string().contains("waits for the outcome of intent \"time\""), "{held}");
+    // The first read lists the intents, and the second resumes one.
+    for reads in [0, 1] {
+        reads_left.store(reads, Ordering::Relaxed);
+        let outcomes = client.resume(|_| true).await.expect("a list");
+        let (_, note) = outcomes.iter().find(|(intent, _)| intent == "note").expect("an outcome");
+        let held = note.as_ref().expect_err("it waits").to_string();
+        assert!(held.contains("waits, because the store failed for intent \"time\""), "{held}");
+    }
 }
 
 /// The folders hold records that earlier releases stored. They are named after the state that

@@ -164,7 +164,7 @@ export class Client {
 
   /** The intents without a final response, oldest first. A change that got 412 is not among them. */
   async unfinished(): Promise<string[]> {
-    return this.#intents.unfinished();
+    return (await this.#intents.unfinished()).intents;
   }
 
   /**
@@ -177,7 +177,9 @@ export class Client {
    */
   async *resume(wanted: (intent: string) => boolean | Promise<boolean>): AsyncGenerator<Resumed, void> {
     const openChanges = new Map<string, string>();
-    for (const intent of await this.#intents.unfinished()) {
+    const { intents, failed } = await this.#intents.unfinished();
+    for (const intent of failed) if (await wanted(intent)) openChanges.set(ANY_VERSION, intent);
+    for (const intent of intents) {
       const isWanted = await wanted(intent);
       try {
         const answer = await this.#intents.resume(intent, isWanted, openChanges);

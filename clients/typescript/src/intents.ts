@@ -100,7 +100,9 @@ export class Intents {
       const record = await this.#find(intent);
       if (record === undefined || !isWanted) return undefined;
       const version = `${record.path.toLowerCase()} ${record.request.if_match}`;
-      const earlier = record.method === "PATCH" ? (openChanges.get(version) ?? openChanges.get(ANY_VERSION)) : undefined;
+      const failed = record.method === "PATCH" ? openChanges.get(ANY_VERSION) : undefined;
+      if (failed !== undefined) throw new OutcomeUnknown(`this change waits, because the store failed for intent ${JSON.stringify(failed)}; resume again later`);
+      const earlier = openChanges.get(version);
       if (earlier !== undefined) throw new OutcomeUnknown(`this change waits for the outcome of intent ${JSON.stringify(earlier)}; resume again later`);
       const until = record.retry_until_ms;
       try {
@@ -112,20 +114,21 @@ export class Intents {
     });
   }
 
-  /** The client sorts and filters, so that a store of the caller needs neither. */
-  async unfinished(): Promise<string[]> {
+  /** The client sorts and filters, so that a store of the caller needs neither. `failed` has the intents whose place is unknown. */
+  async unfinished(): Promise<{ intents: string[]; failed: string[] }> {
     if (!this.#store.unfinished) throw new TypeError("the store has no method unfinished");
     const listed: Listed[] = [];
+    const failed: string[] = [];
     for (const intent of await this.#store.unfinished()) {
       try {
         listed.push([intent, await this.#find(intent)]);
       } catch (error) {
-        // `resume` reports a damaged record. After another failure, the order of the intents is unknown.
-        if (!(error instanceof DamagedRecord)) throw error;
+        // `resume` reports a record that cannot be read.
+        if (!(error instanceof DamagedRecord)) failed.push(intent);
         listed.push([intent, undefined]);
       }
     }
-    return oldestFirst(listed);
+    return { intents: oldestFirst(listed), failed };
   }
 
   async lookUp(intent: string): Promise<Answer | undefined> {

@@ -320,10 +320,11 @@ test("a later change does not overtake one whose store has failed", async () => 
     if (intent === "time" && readsLeft-- === 0) throw new Error("the store is down");
     return find(intent);
   };
-  await assert.rejects(client.unfinished(), /the store is down/);
-
-  readsLeft = 1;
-  const errors: string[] = [];
-  for await (const { error } of client.resume(() => true)) errors.push(String(error));
-  assert.match(errors.join(), /the store is down,.*waits for the outcome of intent "time"/);
+  // The first read lists the intents, and the second resumes one.
+  for (const reads of [0, 1]) {
+    readsLeft = reads;
+    const errors = new Map<string, string>();
+    for await (const { intent, error } of client.resume(() => true)) errors.set(intent, String(error));
+    assert.match(errors.get("note") ?? "", /waits, because the store failed for intent "time"/);
+  }
 });
