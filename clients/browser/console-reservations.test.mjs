@@ -287,6 +287,26 @@ test("a list that cannot be read is not shown as empty", async () => {
     assert.equal(await page.locator("#list-note").textContent(), "");
 });
 
+test("Back shows the earlier search, although the page scrolls while it asks about erasures", async () => {
+    await book("Ada Quennell");
+    const { page } = await open(DESK);
+    const name = page.locator("#name", { hasText: "Ada Quennell" });
+    await search(page, "Quennell");
+    await name.waitFor();
+    await search(page, "no such guest");
+    await name.waitFor({ state: "hidden" });
+
+    const scrollFirst = async (route) => {
+        await page.evaluate(() => dispatchEvent(new Event("scrollend")));
+        await route.continue();
+    };
+    await page.route(/erased$/, scrollFirst);
+    await page.goBack();
+    await name.waitFor();
+    assert.equal(await page.getByRole("searchbox").inputValue(), "Quennell");
+    await page.unrouteAll({ behavior: "ignoreErrors" });
+});
+
 test("a reservation that is read well leaves the error of its list", async () => {
     const { id } = await book("Noa Lindqvist");
     const { page } = await open(DESK);

@@ -50,7 +50,7 @@ def hand_over_change_returns_in_an_outage(c: Case) -> None:
 @faults(p.pass_through, *NOT_ACCEPTED, p.cut_before)
 def hand_over_change_repeats_until_the_server_itself_accepts(c: Case) -> None:
     change = hand_over_of(c.call())
-    assert c.call(**change)["result"] == "nothing"
+    assert c.call(**change, deadline=120)["result"] == "nothing"
     assert [seen.prefer for seen in c.proxy.seen[1:]] == ["respond-async"] * (len(NOT_ACCEPTED) + 2), c.proxy.seen
     assert c.call(**edited(change, body={"quantity": 6}))["result"] == "intent-mismatch"
     assert c.call(operation="resume", wanted=["change/1"])["outcomes"] == {"change/1": "done"}

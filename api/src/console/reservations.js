@@ -58,7 +58,8 @@ async function forgetErasedSearch() {
     // An outage must not lose the search. The entry keeps its ids for the next time.
     const erased = await checkReservations(state.matched).catch(() => undefined);
     if (asked !== recalls) return false;
-    if (erased?.ids.length) history.replaceState({ ...state, view: { ...state.view, text: "" }, matched: [] }, "");
+    // Meanwhile a scroll or a late list may have stored the view of the entry that the browser has left.
+    history.replaceState(erased?.ids.length ? { ...state, view: { ...state.view, text: "" }, matched: [] } : state, "");
     return true;
 }
 
