@@ -47,6 +47,13 @@ const signedOutAt = saved("signedOutAt");
 const entry = (top = scrollY) => ({ view, matched, top, signedOutAt });
 
 let recalls = 0;
+/** The recall that waits for its check. Until then, `view` is that of the entry that the browser has left. */
+let unchecked = -1;
+
+/** @param {number} [top] */
+function storeEntry(top) {
+    if (unchecked !== recalls) history.replaceState(entry(top), "");
+}
 
 /**
  * Removes the search from the history entry if one of its guests was erased since. The page's own
@@ -55,11 +62,12 @@ let recalls = 0;
 async function forgetErasedSearch() {
     const [state, asked] = [history.state, (recalls += 1)];
     if (!state?.matched?.length || state.view.text === view.text) return true;
+    unchecked = asked;
     // An outage must not lose the search. The entry keeps its ids for the next time.
     const erased = await checkReservations(state.matched).catch(() => undefined);
     if (asked !== recalls) return false;
-    // Meanwhile a scroll or a late list may have stored the view of the entry that the browser has left.
-    history.replaceState(erased?.ids.length ? { ...state, view: { ...state.view, text: "" }, matched: [] } : state, "");
+    unchecked = -1;
+    if (erased?.ids.length) history.replaceState({ ...state, view: { ...state.view, text: "" }, matched: [] }, "");
     return true;
 }
 
@@ -138,7 +146,7 @@ function showList(found) {
     const seen = listed();
     if (view.text) {
         matched = [...new Set([...matched, ...idsWithNames(seen.map(({ reservation }) => reservation))])].slice(-BATCH);
-        history.replaceState(entry(history.state?.top), "");
+        storeEntry(history.state?.top);
     }
     offer("items", seen.map(({ reservation }) => reservation.item_code));
     offer("accounts", seen.map(({ account }) => account));
@@ -296,7 +304,7 @@ addEventListener("popstate", async () => {
 
 // The browser would scroll before the rows are read.
 history.scrollRestoration = "manual";
-addEventListener("scrollend", () => history.replaceState(entry(), ""));
+addEventListener("scrollend", () => storeEntry());
 
 async function begin() {
     await forgetErasedSearch();
