@@ -1,5 +1,6 @@
 """The client with a store that a program brings itself."""
 
+import errno
 import time
 from functools import partial
 from pathlib import Path
@@ -110,3 +111,15 @@ def test_the_client_sorts_a_stores_intents_although_the_clock_goes_back(monkeypa
             with pytest.raises(OutcomeUnknown):
                 client.create(intent, ROOM)
         assert client.unfinished() == list("cab")
+
+
+def test_no_record_is_damaged_while_the_process_has_too_many_open_files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def fail(_path: Path) -> bytes:
+        raise OSError(errno.EMFILE, "too many")
+
+    store = FileStore(tmp_path)
+    store.begin("order", REFUSED)
+    monkeypatch.setattr(Path, "read_bytes", fail)
+    for read in (store.unfinished, partial(store.find, "order")):
+        with pytest.raises(OSError, match="too many"):
+            read()

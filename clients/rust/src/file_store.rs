@@ -60,11 +60,16 @@ impl FileStore {
     }
 
     /// Returns the name of the intent, and its record unless it is damaged.
-    fn look(&self, path: &Path) -> (String, Option<IntentRecord>) {
-        let value: Value = fs::read(path)
-            .ok()
-            .and_then(|content| serde_json::from_slice(&content).ok())
-            .unwrap_or_default();
+    fn look(&self, path: &Path) -> io::Result<(String, Option<IntentRecord>)> {
+        use io::ErrorKind::{IsADirectory, NotFound, PermissionDenied};
+        let value: Value = match fs::read(path) {
+            Ok(content) => serde_json::from_slice(&content).unwrap_or_default(),
+            Err(error) if matches!(error.kind(), NotFound | PermissionDenied | IsADirectory) => {
+                Value::Null
+            }
+            // The next read may succeed, for example with fewer open files.
+            Err(error) => return Err(error),
+        };
         let is_own = |intent: &&str| {
             path.file_name()
                 .is_some_and(|name| name.to_string_lossy().starts_with(&self.digest(intent)))
@@ -74,7 +79,7 @@ impl FileStore {
             .filter(is_own)
             .map_or_else(|| path.display().to_string(), str::to_owned);
         let record = read(path, &name).ok();
-        (name, record)
+        Ok((name, record))
     }
 
     fn last(&self, digest: &str) -> io::Result<u32> {
@@ -147,8 +152,7 @@ impl IntentStore for FileStore {
             let name = entry?.file_name().into_string().unwrap_or_default();
             digests.extend(own_file(&name, "json").map(str::to_owned));
         }
-        let found =
-            digests.iter().map(|digest| Ok(self.look(&self.path(digest, self.last(digest)?))));
+        let found = digests.iter().map(|digest| self.look(&self.path(digest, self.last(digest)?)));
         let mut open = found.collect::<io::Result<Vec<(String, Option<IntentRecord>)>>>()?;
         open.retain(|(_, record)| {
             record.as_ref().is_none_or(|record| record.state != State::Final)

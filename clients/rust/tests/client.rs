@@ -220,6 +220,19 @@ async fn a_later_change_does_not_overtake_one_whose_store_has_failed() {
     }
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn no_record_is_damaged_while_the_disk_fails() {
+    let folder = Folder::new();
+    let store = FileStore::new(&folder.0).expect("a store");
+    store.begin_intent(&record("order")).expect("begun");
+    let file = folder.0.join(&folder.names()[0]);
+    fs::remove_file(&file).expect("removed");
+    // A read at its start fails with `EIO`.
+    std::os::unix::fs::symlink("/proc/self/mem", &file).expect("a link");
+    store.unfinished().expect_err("the intent would be missing from its place");
+}
+
 /// The folders hold records that earlier releases stored. They are named after the state that
 /// changed its name.
 #[tokio::test]

@@ -14,6 +14,8 @@ const TEMPORARY = /^[0-9a-f]{64}\.[^.]+\.tmp$/;
 const LEFTOVER_AFTER = 3_600_000;
 /** What file systems without hard links respond. */
 const NO_LINKS = ["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL", "EISDIR"];
+/** The next read may succeed, so the record is not damaged. */
+const PASSING = ["EMFILE", "ENFILE", "ENOMEM", "EIO"];
 
 /**
  * No file ever changes: each `save` adds one, and the last one is the record.
@@ -64,7 +66,8 @@ export class FileStore implements Store {
       const intent = isObject(value) ? value["intent"] : undefined;
       if (typeof intent === "string" && basename(path).startsWith(this.#digest(intent))) name = intent;
       return { name, record: check(name, value) };
-    } catch {
+    } catch (error) {
+      if (PASSING.includes(codeOf(error) ?? "")) throw error;
       return { name };
     }
   }
@@ -143,7 +146,7 @@ async function read({ path }: { path: string }, intent: string): Promise<IntentR
   try {
     value = decode(await readFile(path));
   } catch (cause) {
-    if (codeOf(cause) === "ENOENT") throw cause;
+    if (["ENOENT", ...PASSING].includes(codeOf(cause) ?? "")) throw cause;
     // For instance the file of another user.
     const reason = String(isObject(cause) ? cause["message"] : cause);
     throw new DamagedRecord(`the record of intent ${JSON.stringify(intent)} in ${path} is damaged: ${reason}`, undefined, 0, { cause });

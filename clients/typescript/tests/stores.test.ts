@@ -257,6 +257,20 @@ test("FileStore says that a file system has no hard links", async () => {
   assert.deepEqual(await readdir(folder), []);
 });
 
+test("FileStore calls no record damaged while the process has too many open files", async (t) => {
+  const store = new FileStore(await newFolder());
+  await store.begin("order", OPEN);
+  const read = t.mock.method(promises, "readFile", () => Promise.reject(Object.assign(new Error("too many"), { code: "EMFILE" })));
+  syncBuiltinESMExports();
+  try {
+    await assert.rejects(store.unfinished(), { code: "EMFILE" });
+    await assert.rejects(store.find("order"), { code: "EMFILE" });
+  } finally {
+    read.mock.restore();
+    syncBuiltinESMExports();
+  }
+});
+
 test("a store with begin and save alone works", async () => {
   const records = new Map<string, IntentRecord>();
   const store = {

@@ -19,6 +19,8 @@ _TEMPORARY = re.compile(r"[0-9a-f]{64}\.[^.]+\.tmp")
 _LEFTOVER_AFTER = 3600.0
 # What file systems without hard links respond, on Linux, macOS and Windows.
 _NO_LINKS = {errno.EPERM, errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOSYS, errno.EINVAL}
+# The next read may succeed, so the record is not damaged.
+_PASSING = {errno.EMFILE, errno.ENFILE, errno.ENOMEM, errno.EIO}
 
 
 class AnyStore(Protocol):
@@ -126,7 +128,9 @@ class FileStore:
             if isinstance(intent, str) and path.name.startswith(self._digest(intent)):
                 name = intent
             return name, check(name, value)
-        except (ValueError, OSError, DamagedRecord):
+        except (ValueError, OSError, DamagedRecord) as error:
+            if isinstance(error, OSError) and error.errno in _PASSING:
+                raise
             return name, None
 
     def _newest(self, intent: str) -> tuple[int, Record]:
@@ -202,6 +206,8 @@ def _read(path: Path, intent: str) -> Record:
     except FileNotFoundError:
         raise
     except (ValueError, OSError) as error:  # for instance the file of another user
+        if isinstance(error, OSError) and error.errno in _PASSING:
+            raise
         raise DamagedRecord(f"the record of intent {intent!r} in {path} is damaged: {error}") from error
     return check(intent, value, str(path))
 
