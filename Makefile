@@ -6,6 +6,7 @@ SHELL := bash
 # The commit of the last version, 0.19.0.
 RELEASED := 9e0ea219
 
+# The newest that conda-forge has ready. A newer one would be compiled in every run of CI.
 CARGO_DENY_VERSION := 0.19.0
 
 # The same chaos test every time; more of it by make chaos.
@@ -26,8 +27,8 @@ CARGO_MUTANTS_VERSION := 27.1.0
 CARGO_DEB_VERSION := 3.8.0
 JSON_SERVER_VERSION := 0.17.4
 PATRONI_VERSION := 4.1.6
-DJANGO := django==5.2.20 djangorestframework==3.18.3
-FASTIFY := fastify@5.12.10 fastify-openapi-glue@4.13.0
+DJANGO := django==5.2.20 djangorestframework==3.18.4
+FASTIFY := fastify@5.12.13 fastify-openapi-glue@4.13.0
 DJANGO_FILTER := django-filter==26.2
 
 .PHONY: accepted package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser test-pretix test-indico lint lint-openapi openapi chaos bench backlog bench-short planted mutants cargo-deny deny advisories tools sql test-docs

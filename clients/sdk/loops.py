@@ -30,7 +30,7 @@ Command = list[str | Path]
 RETRY_AFTER = 3
 #: What a loop says if it does not report a booking.
 CANCELLED, REFUSED, OPEN = "the order is cancelled", "the order was refused", "the order may be booked"
-ORVAL = "orval@8.48.0"
+ORVAL = "orval@8.53.0"
 
 
 def python_client(source: Path) -> Command:
