@@ -170,9 +170,20 @@ async function readBytes(response: Response): Promise<Uint8Array> {
   let size = 0;
   for (;;) {
     const { done, value } = await reader.read();
-    if (done) return new Uint8Array(await new Blob(chunks).arrayBuffer());
+    if (done) return join(chunks, size);
     chunks.push(value);
     size += value.byteLength;
     if (size > LARGEST_RESPONSE) throw new RangeError("the response is larger than 1 MiB");
   }
+}
+
+/** A `Blob` would do this too, but takes longer than parsing the response. */
+function join(chunks: Uint8Array[], size: number): Uint8Array {
+  const bytes = new Uint8Array(size);
+  let offset = 0;
+  for (const chunk of chunks) {
+    bytes.set(chunk, offset);
+    offset += chunk.byteLength;
+  }
+  return bytes;
 }

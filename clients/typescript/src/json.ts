@@ -3,7 +3,7 @@
 /** Throws for values that JSON cannot hold, such as NaN, invalid dates, bigints and lone surrogates. */
 export function encode(value: unknown): string {
   return JSON.stringify(value, function (this: Record<string, unknown>, name, member: unknown) {
-    const unsupported = typeof member === "number" ? !Number.isFinite(member) : typeof member === "string" && /\p{Surrogate}/u.test(member);
+    const unsupported = typeof member === "number" ? !Number.isFinite(member) : typeof member === "string" && !member.isWellFormed();
     if (unsupported) throw new TypeError(`JSON cannot hold the value of ${name}`);
     // An invalid date turns itself into null, which would erase a time. Those of Luxon, Day.js and Moment do the same.
     if (member === null && Number.isNaN(Object(this[name]).valueOf())) throw new TypeError(`${name} is an invalid date`);
