@@ -31,7 +31,7 @@ FASTIFY := fastify@5.12.10 fastify-openapi-glue@4.13.0
 DJANGO_FILTER := django-filter==26.2
 
 .PHONY: accepted package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser test-pretix test-indico lint lint-openapi openapi chaos bench backlog bench-short planted mutants cargo-deny deny advisories tools sql test-docs
-.PHONY: lint-rustdoc check-macos release-checks test-all test-slow test-containers
+.PHONY: lint-rustdoc check-macos release-checks test-all test-slow test-containers bench-clients
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  make \1\t\2/' | expand -t 22
@@ -132,6 +132,11 @@ bench: ## measure requests, on SQLite and on PostgreSQL (BENCH="--workload fresh
 backlog: ## clear stale leases, expired keys and a burst after a quiet week, compare a list, and measure the use of the disk (BACKLOG="--expired 2000000 --database-delay 5")
 	cargo build --release -p api -p jobs
 	TMPDIR=$${TMPDIR:-/var/tmp} POSTGRES_FSYNC=$(or $(FSYNC),on) .ci/with-postgres cargo bench -p api --bench backlog -- $(BACKLOG)
+
+bench-clients: ## compare one `ensure` through each library with a bare HTTP client (BENCH="--only rust --calls 2000")
+	cargo build --release -p api --bin api
+	cd clients/rust && cargo build --release --locked --no-default-features --example time_ensure
+	source .ci/python && source .ci/node && typescript_helper && TMPDIR=$${TMPDIR:-/var/tmp} python clients/cases/bench.py $(BENCH)
 
 # The times mean nothing: it shows that the benchmarks still run, and that each request gets the status it should. Instructions do mean something.
 bench-short: build ## run both benchmarks for seconds and unoptimised, and count the instructions of a replay (part of CI)
