@@ -32,6 +32,8 @@ pub(super) const MAX_ROWS: usize = 64;
 const MAX_BYTES: usize = 1 << 20;
 /// At most this many rows wait. More could not be sent in the time that a caller waits.
 const MAX_WAITING: usize = 20_000;
+/// With this many rows in flight or waiting, requests arrive faster than single commits take them.
+const CROWDED_ROWS: usize = MAX_ROWS / 4;
 /// A batch that takes longer waits for a database that does not respond.
 const STUCK_AFTER: Duration = Duration::from_secs(2);
 
@@ -74,6 +76,8 @@ struct CommitQueue<R: BatchRow> {
     rows: u64,
     /// When the batch in flight was begun.
     sending_since: Option<Instant>,
+    /// The rows of that batch.
+    sending_rows: usize,
 }
 
 struct QueuedRow<R: BatchRow> {
@@ -92,12 +96,18 @@ impl<R: BatchRow> GroupCommit<R> {
             max_senders,
             rows: 0,
             sending_since: None,
+            sending_rows: 0,
         })))
     }
 
     /// Whether the rows that arrive now wait for a database that does not respond.
     pub(crate) fn is_stuck(&self) -> bool {
         self.queue().sending_since.is_some_and(|since| since.elapsed() > STUCK_AFTER)
+    }
+
+    pub(crate) fn is_crowded(&self) -> bool {
+        let queue = self.queue();
+        queue.sending_rows + queue.waiting.len() >= CROWDED_ROWS
     }
 
     /// How many rows were ever submitted.
@@ -182,6 +192,7 @@ impl<R: BatchRow> GroupCommit<R> {
         let mut queue = self.queue();
         if queue.waiting.is_empty() {
             queue.senders -= 1;
+            queue.sending_rows = 0;
             return None;
         }
         let mut bytes = 0;
@@ -190,6 +201,7 @@ impl<R: BatchRow> GroupCommit<R> {
             bytes <= MAX_BYTES
         };
         let rows = queue.waiting.iter().take(MAX_ROWS).take_while(fits).count().max(1);
+        queue.sending_rows = rows;
         let mut batch: Vec<_> = queue.waiting.drain(..rows).collect();
         batch.sort_unstable_by(|a, b| a.row.digest().cmp(b.row.digest()));
         Some(batch)
@@ -338,6 +350,20 @@ mod tests {
             sizes.into_iter().map(|bytes| Row { bytes, ..row("k", Then::Succeed) }).collect(),
         );
         assert_eq!(sent.iter().map(Vec::len).collect::<Vec<_>>(), [2, 1, 1, 1]);
+    }
+
+    #[test]
+    fn a_queue_is_crowded_until_its_large_batch_has_ended() {
+        let group = GroupCommit::new(1);
+        group.queue().senders = 1;
+        for number in 0..CROWDED_ROWS as u64 {
+            assert!(!group.is_crowded());
+            let (row, result) = (row("k", Then::Succeed), oneshot::channel().0);
+            group.queue().waiting.push_back(QueuedRow { number, row, result });
+        }
+        assert!(group.is_crowded());
+        assert!(group.next_batch().is_some() && group.is_crowded());
+        assert!(group.next_batch().is_none() && !group.is_crowded());
     }
 
     /// It would hold up its batch each time that its caller tries again.

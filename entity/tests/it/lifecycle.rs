@@ -8,7 +8,7 @@ use crate::support::{
     FINGERPRINT, LONG_MS, TestDatabase, booked, change_of, claim, claim_in_mode, confirmed, entry,
     lease, new_key, response, stolen, to_version,
 };
-use entity::key::{Event, Fingerprint, KeyState, State, next};
+use entity::key::{Event, Fingerprint, KeyState, Record, State, next};
 use entity::lifecycle::{
     Caller, ClaimMode, ClaimResult, LeaseOrigin, LeasedKey, NewKey, NextRecheck, ReservationEffect,
     Transition,
@@ -16,7 +16,7 @@ use entity::lifecycle::{
 use entity::tables::attempt_journal;
 use entity::tables::call_log_cleanup::OrphanSweep;
 use entity::tables::reservation::{self, Filter};
-use sea_orm::{ConnectionTrait, DatabaseBackend};
+use sea_orm::ConnectionTrait;
 use strum::VariantArray as _;
 
 crate::on_both_databases![
@@ -73,16 +73,17 @@ async fn repeating_a_claim_has_no_further_effect(fresh: TestDatabase) {
 /// order in which a claim inserts and reads.
 async fn a_claim_and_a_finalize_send_no_needless_statement(fresh: TestDatabase) {
     let (db, keys) = (&fresh.db, &fresh.keys);
-    let is_postgres = fresh.raw.get_database_backend() == DatabaseBackend::Postgres;
     let claimed = async |new: NewKey, mode| {
         let before = db.statements();
         let claimed = claim_in_mode(keys, &Arc::new(new), mode).await.unwrap();
         (claimed, db.statements() - before)
     };
-    let (ClaimResult::Leased(leased), 1) = claimed(new_key("fresh"), ClaimMode::Insert).await
-    else {
+    let traced = NewKey { trace: Some("trace".into()), ..new_key("fresh") };
+    let (ClaimResult::Leased(leased), 1) = claimed(traced, ClaimMode::Insert).await else {
         panic!("one insert")
     };
+    let stored = keys.find(&leased.lease.digest).await.unwrap().unwrap();
+    assert_eq!(*leased.record, Record { now_ms: stored.created_at_ms, ..stored });
     let (ClaimResult::Leased(refused), 1) = claimed(new_key("refused"), ClaimMode::Insert).await
     else {
         panic!("one insert")
@@ -105,10 +106,9 @@ async fn a_claim_and_a_finalize_send_no_needless_statement(fresh: TestDatabase) 
         claimed(new_key("fresh"), ClaimMode::Existing).await,
         (ClaimResult::Completed { .. }, 1)
     ));
-    // PostgreSQL returns the existing key with the statement that tried the insert.
     let (replay, statements) = claimed(new_key("fresh"), ClaimMode::Insert).await;
     assert_matches!(replay, ClaimResult::Completed { .. });
-    assert_eq!(statements, if is_postgres { 1 } else { 2 });
+    assert_eq!(statements, 2, "the insert, and a read");
 
     let reservation =
         reservation::find(db, "local", &leased.record.reservation_id).await.unwrap().unwrap();

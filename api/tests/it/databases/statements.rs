@@ -1,6 +1,5 @@
 //! The number of SQL statements per request, as counted by the service itself.
 
-use crate::support::Engine;
 use crate::support::prelude::*;
 
 tests!(both [
@@ -73,8 +72,7 @@ async fn each_request_path_sends_the_documented_number_of_statements(case: &Case
     service.delete(&first.id()).await.expect_no_content();
     assert_eq!(statements(&service).await - before - METRICS, 6, "a fresh cancellation");
 
-    // A process that does not know the key tries to claim it. On SQLite that does not return the
-    // stored record.
+    // A process that does not know the key tries to claim it, and then reads it.
     let other = case
         .api(&upstream)
         .set("SCHEDULER", "off")
@@ -82,8 +80,7 @@ async fn each_request_path_sends_the_documented_number_of_statements(case: &Case
         .set("ANSWER_CACHE", "off")
         .start()
         .await;
-    let unknown = if case.engine == Engine::Sqlite { 2 } else { 1 };
-    for (expected, replay) in [(unknown, "of an unknown key"), (1, "of a known key")] {
+    for (expected, replay) in [(2, "of an unknown key"), (1, "of a known key")] {
         let before = statements(&other).await;
         other.post(&key, &body).await.expect_replay_of(&first);
         assert_eq!(statements(&other).await - before - METRICS, expected, "a replay {replay}");

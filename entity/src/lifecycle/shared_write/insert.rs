@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use sea_orm::{DatabaseBackend, Value};
+use sea_orm::{DatabaseBackend, QueryResult, Value};
 
 use crate::database::batch::{Batch, BatchSql, ColumnType};
 use crate::database::sql::statement;
 use crate::database::{StoreError, Transaction};
-use crate::key::{COLUMNS, Event, Record};
+use crate::key::{Event, Record, State};
 use crate::lifecycle::closed_order::stays_open_sql;
 use crate::lifecycle::new_key::{CommitDecision, NewKey};
 use crate::lifecycle::order::has_no_reservation_sql;
@@ -55,7 +55,52 @@ impl ClaimRow {
         record.lease_token.as_ref() == Some(&self.new.lease_token)
     }
 
-    /// The statement returns the keys that it inserted, and on PostgreSQL those that existed.
+    /// Returns the records of the keys that the statement has inserted. It returns only what the
+    /// claims do not know, because all columns would cost the database a quarter of its time.
+    pub(super) fn read_inserted(
+        rows: &[&Self],
+        returned: &[QueryResult],
+    ) -> Result<Vec<Record>, StoreError> {
+        let mut records = Vec::with_capacity(returned.len());
+        for row in returned {
+            let (digest, token, now_ms): (Vec<u8>, String, i64) = row.try_get_many_by_index()?;
+            // A batch may hold two claims of one key.
+            let own = rows.iter().find(|row| {
+                row.new.digest.as_bytes()[..] == digest && row.new.lease_token == token
+            });
+            records.extend(own.map(|row| row.record(now_ms)));
+        }
+        Ok(records)
+    }
+
+    fn record(&self, now_ms: i64) -> Record {
+        let new = &*self.new;
+        Record {
+            digest: new.digest,
+            account: new.account.clone(),
+            operation: new.operation,
+            fingerprint: new.fingerprints[0],
+            request: new.request.clone(),
+            change_to: None,
+            reservation_id: new.reference.clone(),
+            reference: new.reference.clone(),
+            attempt: 1,
+            lease_token: Some(new.lease_token.clone()),
+            maybe_sent_until_ms: None,
+            recheck_until_ms: None,
+            recheck_count: 0,
+            created_at_ms: now_ms,
+            trace: new.trace.clone(),
+            refusal_words: None,
+            state: State::InProgress {
+                lease_until_ms: now_ms + new.lease_ms,
+                ended_by_worker: false,
+            },
+            now_ms,
+        }
+    }
+
+    /// The statement returns the keys that it inserted.
     pub(super) fn batch(backend: DatabaseBackend, rows: &[&Self]) -> Batch {
         // The statement cannot see the rows that it inserts, so it gets one spelling of each key.
         // The claim of the other one then reads that key. Every batch takes the locks of
@@ -139,30 +184,15 @@ fn insert_creations_sql([on_postgres, on_sqlite]: [String; 2]) -> BatchSql<14> {
     let on_sqlite = format!("{on_sqlite} AND {is_free_on_sqlite}");
     let insert = |condition: &str, order: &str| {
         format!(
-            "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, \
+            " INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, \
              fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, \
              attempt, created_at_ms, trace) SELECT new_digest, account, 'createReservation', \
              fingerprint_version, fingerprint, request, reference, reference, lease_token, \
              {{now}} + lease_ms, 'in_progress', 1, {{now}}, new_trace FROM batch \
-             WHERE {condition} {order} ON CONFLICT DO NOTHING RETURNING {}",
-            *COLUMNS
+             WHERE {condition} {order} ON CONFLICT DO NOTHING \
+             RETURNING digest, lease_token, created_at_ms"
         )
     };
-    // PostgreSQL also returns the keys that existed before, so a replay at a process that does not
-    // know the key needs no second statement.
-    // SQLite has no INSERT inside a WITH.
-    let existing = format!(
-        "SELECT {} FROM idempotency_key WHERE digest IN (SELECT new_digest FROM batch)",
-        *COLUMNS
-    );
-    let postgres = format!(
-        ", inserted AS ({}) SELECT * FROM inserted UNION ALL {existing}",
-        insert(&on_postgres, "ORDER BY new_digest")
-    );
-    BatchSql::new(
-        Event::Claim.as_str(),
-        columns,
-        &postgres,
-        &format!(" {}", insert(&on_sqlite, "")),
-    )
+    let postgres = insert(&on_postgres, "ORDER BY new_digest");
+    BatchSql::new(Event::Claim.as_str(), columns, &postgres, &insert(&on_sqlite, ""))
 }

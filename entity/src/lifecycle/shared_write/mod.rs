@@ -26,7 +26,7 @@ pub(super) enum BatchedWrite {
 
 /// The result of one write in a batch.
 pub(super) enum WriteResult {
-    /// The key that a claim found or made.
+    /// The key, if this claim or another one of its batch has inserted it.
     Claimed(Option<Box<Record>>),
     /// Whether a completion or a renewal still held its lease.
     Leased(Transition),
@@ -65,8 +65,7 @@ impl WriteQueues {
 }
 
 impl Keys {
-    /// Counts the writes that have been queued so far. Tests wait for this number to get several
-    /// writes into one batch.
+    /// Counts the claims, responses and renewals that have been queued so far.
     pub fn queued_write_count(&self) -> u64 {
         let WriteQueues { claims, completions, renewals } = &self.queues;
         claims.total_enqueued()
@@ -75,6 +74,11 @@ impl Keys {
             } else {
                 0
             }
+    }
+
+    /// Whether so many requests wait for a commit that other work should give way.
+    pub fn do_writes_queue(&self) -> bool {
+        self.queues.claims.is_crowded() || self.queues.completions.is_crowded()
     }
 
     /// # Errors
@@ -167,12 +171,7 @@ impl<'a> WriteBatch<'a> {
             |is_empty: bool| if is_empty { Vec::new() } else { stored.next().unwrap_or_default() };
         Ok(BatchResults {
             renewed: Lease::read_all(&rows_for(self.renewals.is_empty()))?,
-            // Skip an unreadable row, so that it does not fail the batch. Its own claim reads it
-            // again and reports the error.
-            claimed: rows_for(self.claims.is_empty())
-                .iter()
-                .filter_map(|row| Record::read(row).ok())
-                .collect(),
+            claimed: ClaimRow::read_inserted(&self.claims, &rows_for(self.claims.is_empty()))?,
             completed: Lease::read_all(&rows_for(self.completions.is_empty()))?,
         })
     }
