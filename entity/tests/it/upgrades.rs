@@ -161,3 +161,45 @@ async fn an_index_is_built_beside_bookings_by_one_process_and_repaired_by_the_ne
     assert!(matches!(&errors[..], [error] if error.contains("migration up")), "{errors:?}");
     assert_eq!(texts(raw, valid).await, ["true"]);
 }
+
+/// Compares the check of today with the one that migration 17 made of the first CHECKs.
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn the_check_of_a_key_accepts_the_same_rows_as_before() {
+    let raw = sea_orm::Database::connect(TestDatabase::postgres_database().await).await.unwrap();
+    migration::up_to(&raw, RELEASED).await.unwrap();
+    let read = "SELECT pg_get_functiondef('idempotency_key_is_valid'::regproc) UNION ALL \
+         SELECT pg_get_expr(conbin, conrelid) FROM pg_constraint \
+         WHERE conname = 'idempotency_key_is_valid'";
+    let before = texts(&raw, read).await;
+    let [function, call] = [0, 1].map(|at| before[at].replace("idempotency_key_is", "was"));
+    raw.execute_unprepared(&function).await.unwrap();
+    migration::up(&raw, Sessions::Own).await.unwrap();
+
+    let any = |column: &str, values: &str| format!("unnest(ARRAY[{values}]) AS {column}");
+    let states = "'in_progress', 'completed', 'released', 'outcome_unknown', 'other'";
+    let mut columns = vec![
+        any("state", states),
+        any("lease_token", "NULL, 't'"),
+        any("answer_status", "NULL, 199::bigint, 200, 204, 499, 500"),
+        any("answer_content_type", "NULL, 'json'"),
+        any("answer_body", "NULL, ''::bytea, 'x'"),
+    ];
+    let times = ["lease_until", "lease_ended_at", "next_look_at", "completed_at", "expires_at"];
+    columns.extend(times.map(|time| any(&format!("{time}_ms"), "NULL, 1::bigint")));
+    // The rules for these columns do not depend on the others.
+    let requests = "(SELECT sha256('') AS digest, sha256('') AS fingerprint, 1::bigint AS attempt, \
+         0::bigint AS looks, text 'r' AS reservation_id, operation, reference, change_to FROM \
+         unnest('{createReservation,changeReservation,cancelReservation,other}'::text[]) \
+         AS operation, unnest('{r,s}'::text[]) AS reference, \
+         unnest('{NULL,x}'::bytea[]) AS change_to UNION ALL \
+         SELECT *, 'r', 'createReservation', 'r', NULL FROM (VALUES ('', sha256(''), 1, 0), \
+         (sha256(''), '', 1, 0), (sha256(''), sha256(''), 0, 0), (sha256(''), sha256(''), 1, -1)) \
+         AS flawed) AS request";
+    let compare = format!(
+        "SELECT DISTINCT concat({call} IS NOT FALSE, idempotency_key_is_valid(key)) \
+         FROM (SELECT * FROM {}, {requests}) AS key ORDER BY 1",
+        columns.join(", ")
+    );
+    assert_eq!(texts(&raw, &compare).await, ["ff", "tt"]);
+}
