@@ -27,6 +27,14 @@ use super::session::StatementOutput;
 /// for minutes. So each try is this short, and twice as long a pause follows.
 const CHECKPOINT_WAIT: Duration = Duration::from_millis(100);
 
+/// In a transaction, SQLite copies each page that a statement changes to a journal. For a batch of
+/// bookings, that journal would move to a temporary file. Only this connection keeps it in memory,
+/// because a migration may change the whole database.
+///
+/// The digests of keys are random, so each claim needs another page of their index. The cache, in
+/// KiB, holds that index for 300,000 keys.
+const PRAGMAS: [(&str, &str); 2] = [("temp_store", "MEMORY"), ("cache_size", "-16384")];
+
 #[derive(Debug)]
 pub(super) struct SqliteWriter {
     file: PathBuf,
@@ -86,10 +94,9 @@ impl SqliteWriter {
         }
         if connection.as_ref().is_none_or(|open| file.is_none() || open.file != file) {
             *connection = None;
-            *connection = Some(OpenConnection {
-                connection: self.pool.connect_options().connect().await?,
-                file,
-            });
+            let options = (*self.pool.connect_options()).clone();
+            let options = PRAGMAS.iter().fold(options, |all, (name, to)| all.pragma(*name, *to));
+            *connection = Some(OpenConnection { connection: options.connect().await?, file });
         }
         Ok(WriterGuard { connection, in_transaction: false })
     }
