@@ -221,10 +221,22 @@ tests:
           [{ exp_labels: { severity: ticket }, exp_annotations: { summary: An event has waited for its webhook for more than an hour } }]
       - eval_time: 15m
         alertname: ReservationCleanupBehind
-        exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: Expired keys are not deleted } }]
+        exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: The cleanup does not keep up } }]
       - eval_time: 15m
         alertname: ReservationClockJumped
         exp_alerts: [{ exp_labels: { severity: page }, exp_annotations: { summary: "The clock of the database server has jumped, so leases end too early or too late" } }]
+
+  - name: the cleanup deletes the keys, but never finishes its other steps
+    interval: 1m
+    input_series:
+      - { series: 'reservation_api_oldest_expired_key_seconds{instance="a"}', values: "60x150" }
+      - { series: 'reservation_api_cleanup_unfinished{instance="a"}', values: "0x9 1x140" }
+      - { series: 'reservation_api_cleanup_unfinished{instance="b"}', values: "0x150" }
+    alert_rule_test:
+      - { eval_time: 2h, alertname: ReservationCleanupBehind }
+      - eval_time: 2h25m
+        alertname: ReservationCleanupBehind
+        exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: The cleanup does not keep up } }]
 
   - name: a caller waits for an approval
     interval: 15s

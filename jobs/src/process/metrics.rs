@@ -325,6 +325,11 @@ impl Exposition {
             "Expired keys that this process has deleted",
             statistics.deleted_keys.clone(),
         );
+        registry.register(
+            "cleanup_unfinished",
+            "1 if the last cleanup of this process has used up its time",
+            statistics.cleanup_unfinished.clone(),
+        );
         let (open, idle) = self.keys.db().connections();
         let connections = Family::<Label, Gauge>::default();
         let count = |state: &str, count: i64| {

@@ -13,7 +13,7 @@ use entity::tables::call_log_cleanup::{self, OrphanSweep};
 use entity::tables::standing_booking;
 use entity::tables::webhook;
 use futures_util::future::BoxFuture;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use crate::process::boot_clock::{BootInstant, millis};
@@ -21,6 +21,9 @@ use crate::process::boot_clock::{BootInstant, millis};
 /// The time limit of a run. It is below the minute between two runs, so that monitoring soon
 /// notices a stuck job.
 pub const TIME_LIMIT: Duration = Duration::from_secs(50);
+const QUEUE_POLL_INTERVAL: Duration = Duration::from_millis(2);
+/// Requests that wait for a lock add no writes, and must not stop the cleanup.
+const MAX_QUEUE_POLLS: u64 = 200;
 
 #[derive(Debug, Clone)]
 pub struct DeleteExpiredKeys {
@@ -89,6 +92,9 @@ impl DeleteExpiredKeys {
             wasted: Duration::ZERO,
             time_limit: self.time_limit,
             pause: self.pause,
+            requests: &|| (self.keys.queued_write_count(), self.keys.do_writes_queue()),
+            // A booking writes twice, so two bookings pass while three keys are deleted.
+            writes_per_batch: self.batch * 4 / 3,
             stop,
         };
         let db = self.keys.db();
@@ -126,6 +132,7 @@ impl DeleteExpiredKeys {
             let [more] = pace.take_turns(self.time_limit, &expire).await;
             keys += more?;
         }
+        db.statistics().cleanup_unfinished.set((pace.used() >= self.time_limit).into());
         db.checkpoint().await.inspect_err(log_failure("checkpoint"))?;
         let (orphaned, references, events, notes) = (orphaned?, references?, events?, notes?);
         reviewed?;
@@ -145,7 +152,7 @@ impl DeleteExpiredKeys {
                 deleted += call_log_cleanup::delete_surplus(db, ids).await?;
                 // Thousands of keys may have a few entries each, and a run must reach them all.
                 let shortest = if ids.len() == rows { self.pause } else { Duration::ZERO };
-                pause_after_batch(batch_began, shortest, pace.stop).await;
+                pace.pause_after_batch(batch_began, shortest).await;
                 if !pace.has_time() {
                     break;
                 }
@@ -165,6 +172,12 @@ struct Pace<'a> {
     wasted: Duration,
     time_limit: Duration,
     pause: Duration,
+    /// Returns the number of writes that the requests of this process have made, and whether they
+    /// queue.
+    requests: &'a (dyn Fn() -> (u64, bool) + Sync),
+    /// A batch gives way to at most this many writes, so the cleanup keeps up with the bookings
+    /// however long they queue.
+    writes_per_batch: u64,
     stop: &'a CancellationToken,
 }
 
@@ -204,7 +217,7 @@ impl Pace<'_> {
                 Ok(rows) => {
                     *result = Ok(result.as_ref().map_or(0, |all| all + rows));
                     if rows >= step.size {
-                        pause_after_batch(batch_began, self.pause, self.stop).await;
+                        self.pause_after_batch(batch_began, self.pause).await;
                         open.push_back((step, result));
                     }
                 }
@@ -215,6 +228,22 @@ impl Pace<'_> {
             }
         }
         results
+    }
+
+    /// Leaves two thirds of the time to others, because SQLite has one writer, and other processes
+    /// only poll for it. Then it gives way while the requests of this process queue.
+    async fn pause_after_batch(&self, began: Instant, shortest: Duration) {
+        let last_write = (self.requests)().0 + self.writes_per_batch;
+        let pause = async {
+            sleep(shortest.max(began.elapsed() * 2)).await;
+            for _ in 0..MAX_QUEUE_POLLS {
+                match (self.requests)() {
+                    (writes, true) if writes < last_write => sleep(QUEUE_POLL_INTERVAL).await,
+                    _ => break,
+                }
+            }
+        };
+        self.stop.run_until_cancelled(pause).await;
     }
 }
 
@@ -238,20 +267,44 @@ fn log_failure(step: &'static str) -> impl FnOnce(&StoreError) {
     move |error| tracing::warn!(step, %error, "a step of the cleanup failed")
 }
 
-/// Leaves two thirds of the time to others. SQLite has one writer, and processes that wait for it
-/// only poll.
-async fn pause_after_batch(began: Instant, shortest: Duration, stop: &CancellationToken) {
-    stop.run_until_cancelled(tokio::time::sleep(shortest.max(began.elapsed() * 2))).await;
-}
-
 #[cfg(test)]
 mod tests {
+    use std::sync::atomic::{AtomicU64, Ordering};
+
     use super::*;
     use crate::process::boot_clock::skip_for_test;
 
     fn pace(stop: &CancellationToken) -> Pace<'_> {
         let (began, zero) = (BootInstant::now(), Duration::ZERO);
-        Pace { began, wasted: zero, time_limit: TIME_LIMIT, pause: zero, stop }
+        Pace {
+            began,
+            wasted: zero,
+            time_limit: TIME_LIMIT,
+            pause: zero,
+            requests: &|| (0, false),
+            writes_per_batch: 100,
+            stop,
+        }
+    }
+
+    #[tokio::test]
+    async fn a_batch_gives_way_while_requests_queue_but_not_for_ever() {
+        let stop = &CancellationToken::new();
+        // The requests queue for so many polls, and write so much between two.
+        let polls = async |queue_for: u64, writes_per_poll: u64| {
+            let polls = AtomicU64::new(0);
+            let requests = || {
+                let poll = polls.fetch_add(1, Ordering::Relaxed);
+                (poll * writes_per_poll, poll <= queue_for)
+            };
+            let pace = Pace { requests: &requests, ..pace(stop) };
+            pace.pause_after_batch(Instant::now(), Duration::ZERO).await;
+            polls.into_inner() - 1
+        };
+        assert_eq!(polls(0, 10).await, 1, "nothing queues");
+        assert_eq!(polls(3, 10).await, 4, "the queue has gone");
+        assert_eq!(polls(9000, 10).await, 10, "the batch has given way to its share of writes");
+        assert_eq!(polls(9000, 0).await, MAX_QUEUE_POLLS, "the requests are stuck");
     }
 
     /// Each batch of ten takes `seconds`, and finds `rows` or fails.

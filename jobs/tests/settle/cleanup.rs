@@ -39,6 +39,7 @@ struct AfterRun {
     deleted_keys: u64,
     log_entries_left: usize,
     reported_bookings: i64,
+    is_unfinished: bool,
 }
 
 /// Stores five expired keys with one call log entry each, 25 older entries without a key, and a
@@ -75,13 +76,19 @@ async fn run_with_delay(minutes: u64, stop: &CancellationToken) -> AfterRun {
         deleted_keys: deleted_keys.unwrap().keys,
         log_entries_left: entries.len(),
         reported_bookings: standing_booking::count(world.keys.db()).await.unwrap(),
+        is_unfinished: world.keys.db().statistics().cleanup_unfinished.get() == 1,
     }
 }
 
 #[tokio::test]
 async fn keys_get_two_thirds_of_a_run_and_what_the_other_steps_leave() {
     let stop = &CancellationToken::new();
-    let all = AfterRun { deleted_keys: 5, log_entries_left: 0, reported_bookings: 1 };
+    let all = AfterRun {
+        deleted_keys: 5,
+        log_entries_left: 0,
+        reported_bookings: 1,
+        is_unfinished: false,
+    };
     assert_eq!(run_with_delay(55, stop).await, all);
     // Four keys are deleted after the sweep of the call log, so their entries stay.
     assert_eq!(run_with_delay(60, stop).await, AfterRun { log_entries_left: 4, ..all });
@@ -91,7 +98,12 @@ async fn keys_get_two_thirds_of_a_run_and_what_the_other_steps_leave() {
 async fn each_step_gets_one_batch_after_the_time_is_up() {
     assert_eq!(
         run_with_delay(90, &CancellationToken::new()).await,
-        AfterRun { deleted_keys: 1, log_entries_left: 20, reported_bookings: 1 }
+        AfterRun {
+            deleted_keys: 1,
+            log_entries_left: 20,
+            reported_bookings: 1,
+            is_unfinished: true
+        }
     );
 }
 
@@ -101,6 +113,11 @@ async fn a_process_that_is_stopping_begins_no_batch() {
     stop.cancel();
     assert_eq!(
         run_with_delay(0, &stop).await,
-        AfterRun { deleted_keys: 0, log_entries_left: 30, reported_bookings: 0 }
+        AfterRun {
+            deleted_keys: 0,
+            log_entries_left: 30,
+            reported_bookings: 0,
+            is_unfinished: false
+        }
     );
 }
