@@ -21,7 +21,7 @@ pub struct Arguments {
         long,
         value_enum,
         value_delimiter = ',',
-        default_values = ["fresh", "ensure", "change", "cancel", "list", "events", "hot", "random", "conflict", "mixed"]
+        default_values = ["fresh", "ensure", "hand-over", "change", "cancel", "list", "events", "hot", "random", "conflict", "mixed"]
     )]
     pub workload: Vec<Workload>,
     /// Concurrent callers; with --sustained, the default is 64

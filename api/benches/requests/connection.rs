@@ -8,6 +8,8 @@ use crate::http::{header, message_length};
 use crate::workload::{ExpectedResponse, new_key};
 use crate::{BenchResult, request};
 
+const RESPOND_ASYNC: (&str, &str) = ("Prefer", "respond-async");
+
 pub struct Connection {
     stream: TcpStream,
     received: Vec<u8>,
@@ -49,13 +51,12 @@ impl Connection {
         let mut booked = || self.booked.pop().ok_or("no reservation is left");
         let request = match expected {
             ExpectedResponse::InProgress => request::create(key, HELD_ITEM, &[]),
-            ExpectedResponse::Accepted => {
-                request::create(key, HELD_ITEM, &[("Prefer", "respond-async")])
-            }
+            ExpectedResponse::Accepted => request::create(key, HELD_ITEM, &[RESPOND_ASYNC]),
             ExpectedResponse::Created | ExpectedResponse::Replay | ExpectedResponse::Success => {
                 request::create(key, request::ITEM, &[])
             }
-            ExpectedResponse::Ensured => request::ensure(key),
+            ExpectedResponse::Ensured => request::ensure(key, &[]),
+            ExpectedResponse::HandedOver => request::ensure(key, &[RESPOND_ASYNC]),
             ExpectedResponse::Changed => {
                 let [location, etag] = booked()?;
                 request::change(key, &location, &etag)
@@ -82,7 +83,7 @@ impl Connection {
             }
             ExpectedResponse::Replay => status == b"201" && is_replay(),
             ExpectedResponse::InProgress => status == b"409",
-            ExpectedResponse::Accepted => status == b"202",
+            ExpectedResponse::Accepted | ExpectedResponse::HandedOver => status == b"202",
             ExpectedResponse::Changed | ExpectedResponse::Listed => status == b"200",
             ExpectedResponse::Cancelled => status == b"204",
             ExpectedResponse::Success => status == b"200" || status == b"201",

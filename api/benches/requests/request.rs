@@ -44,8 +44,8 @@ pub fn create(key: u64, item: &str, headers: &[(&str, &str)]) -> String {
     request("POST", "/reservations", &[&[("Idempotency-Key", &*key)], headers].concat(), &body)
 }
 
-pub fn ensure(key: u64) -> String {
-    request("POST", "/reservations/ensure", &[], &booking(key, ITEM))
+pub fn ensure(key: u64, headers: &[(&str, &str)]) -> String {
+    request("POST", "/reservations/ensure", headers, &booking(key, ITEM))
 }
 
 pub fn change(key: u64, location: &str, etag: &str) -> String {

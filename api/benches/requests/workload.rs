@@ -10,6 +10,8 @@ pub enum Workload {
     Fresh,
     /// Each request a new order for `POST /reservations/ensure`
     Ensure,
+    /// The same with `Prefer: respond-async`
+    HandOver,
     /// Each request a `PATCH` of another reservation
     Change,
     /// Each request a `DELETE` of another reservation
@@ -56,6 +58,8 @@ pub enum ExpectedResponse {
     Created,
     /// The same, to `POST /reservations/ensure`.
     Ensured,
+    /// 202, to `POST /reservations/ensure` with `Prefer: respond-async`.
+    HandedOver,
     /// 200, to a `PATCH`.
     Changed,
     /// 204, to a `DELETE`.
@@ -87,6 +91,7 @@ impl RequestPicker {
         match self.workload {
             Workload::Fresh | Workload::Events => (new_key(), ExpectedResponse::Created),
             Workload::Ensure => (new_key(), ExpectedResponse::Ensured),
+            Workload::HandOver => (new_key(), ExpectedResponse::HandedOver),
             Workload::Change => (new_key(), ExpectedResponse::Changed),
             Workload::Cancel => (0, ExpectedResponse::Cancelled),
             Workload::List => (0, ExpectedResponse::Listed),

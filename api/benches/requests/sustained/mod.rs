@@ -7,6 +7,7 @@ mod report;
 mod steal;
 mod verdict;
 
+use std::collections::HashMap;
 use std::num::NonZeroU32;
 use std::time::{Duration, Instant};
 
@@ -86,6 +87,8 @@ pub async fn run(arguments: &Arguments, length: Duration, servers: &Servers) -> 
         Some(WithWebhook::Too) => &[false, true],
         Some(WithWebhook::Only) => &[true],
     };
+    // The name and the processor time of the first server on each database.
+    let mut first = HashMap::new();
     for server in &servers.all {
         let mut cpu_us = Vec::new();
         for &has_webhook in runs {
@@ -108,6 +111,12 @@ pub async fn run(arguments: &Arguments, length: Duration, servers: &Servers) -> 
         }
         if let [without, with] = cpu_us[..] {
             println!("\nprocessor time with a webhook ÷ without: {:.2}", with / without);
+        }
+        let last_us = cpu_us.last().copied().unwrap_or(f64::NAN);
+        let (name, first_us) =
+            *first.entry(server.database.product()).or_insert((&server.name, last_us));
+        if *name != server.name {
+            println!("\nprocessor time of {} ÷ {name}: {:.2}", server.name, last_us / first_us);
         }
     }
     Ok(())
@@ -147,6 +156,7 @@ async fn measure(
     summary.peak_mib = process.peak_mib();
     tokio::time::sleep(plan.log_deadline()).await;
     summary.cpu_seconds = service_cpu_seconds(servers) - cpu_before;
+    summary.api_cpu_seconds = cpu_seconds(process.pid());
     summary.waiting_events = webhook::waiting_events(&server.database).await?;
     observer.check_logs(&mut summary.logs).await?;
     observer.close().await?;

@@ -22,6 +22,8 @@ pub struct Summary {
     pub steal: StealTime,
     /// Of `api` and the database.
     pub cpu_seconds: f64,
+    /// Of `api` alone, which contains SQLite.
+    pub api_cpu_seconds: f64,
     /// Some seconds after the last booking.
     pub waiting_events: i64,
 }
@@ -63,7 +65,11 @@ impl Summary {
             self.peak_mib,
             self.logs.incomplete
         );
-        println!("processor time of api and database per booking: {:.0} µs", self.cpu_us());
+        println!(
+            "processor time of api and database per booking: {:.0} µs, of which api: {:.0} µs",
+            self.cpu_us(),
+            self.api_cpu_seconds * 1e6 / bookings as f64
+        );
         let minutes = self.p99_ms_by_minute();
         println!("p99 of each minute, ms: {minutes:.1?}");
         println!("steal time of each minute, s: {:.1?}", self.steal.seconds_by_minute);
