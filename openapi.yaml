@@ -8,7 +8,7 @@ info:
     name: "MIT"
     url: "https://opensource.org/license/mit"
   title: "Reservation API"
-  version: "0.19.0"
+  version: "0.20.0"
 servers:
   -
     description: "The server that this document was loaded from"

@@ -28,7 +28,7 @@ spec:
       securityContext: { runAsNonRoot: true, runAsUser: 10001, seccompProfile: { type: RuntimeDefault } }
       containers:
         - name: api
-          image: reservation-api:0.19.0
+          image: reservation-api:0.20.0
           ports: [{ name: http, containerPort: 8000 }]
           env:
             - { name: SCHEDULER, value: "off" }
@@ -58,7 +58,7 @@ spec:
       securityContext: { runAsNonRoot: true, runAsUser: 10001, seccompProfile: { type: RuntimeDefault } }
       containers:
         - name: jobs
-          image: reservation-api:0.19.0
+          image: reservation-api:0.20.0
           command: [jobs, --listen, "0.0.0.0:9000"]
           ports: [{ name: health, containerPort: 9000 }]
           env: [{ name: LOG_FORMAT, value: json }]
