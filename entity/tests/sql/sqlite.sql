@@ -1117,7 +1117,7 @@ WITH given(new_digest, account, fingerprint_version, fingerprint, request, refer
   AND CASE WHEN other_digest IS NULL THEN true ELSE (SELECT 1 FROM idempotency_key
   WHERE digest = other_digest) IS NULL END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, lease_token, created_at_ms;
 
 -- entity::lifecycle::shared_write::insert::INSERT_NUMBERED
 WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -1130,7 +1130,7 @@ WITH given(new_digest, account, fingerprint_version, fingerprint, request, refer
   AND CASE WHEN other_digest IS NULL THEN true ELSE (SELECT 1 FROM idempotency_key
   WHERE digest = other_digest) IS NULL END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, lease_token, created_at_ms;
 
 -- entity::lifecycle::shared_write::insert::INSERT_ORDERS
 WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order, other_digest, other_order, order_digest, other_order_digest) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -1155,7 +1155,7 @@ WITH given(new_digest, account, fingerprint_version, fingerprint, request, refer
   AND CASE WHEN other_digest IS NULL THEN true ELSE (SELECT 1 FROM idempotency_key
   WHERE digest = other_digest) IS NULL END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, found_booking, refusal_words, retry_until_ms, unsent_cause, unsent_order, unsent_last_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, lease_token, created_at_ms;
 
 -- entity::lifecycle::shared_write::renewal::RENEW
 WITH given(leased_digest, leased_token, lease_ms) AS (VALUES {rows}), batch AS (SELECT * FROM given
