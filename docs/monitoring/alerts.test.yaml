@@ -238,6 +238,13 @@ tests:
         alertname: ReservationCleanupBehind
         exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: The cleanup does not keep up } }]
 
+  - name: a process is replaced while its cleanup is unfinished
+    interval: 1m
+    input_series:
+      - { series: 'reservation_api_cleanup_unfinished{instance="a"}', values: "0x60 1x14 stale" }
+    alert_rule_test:
+      - { eval_time: 3h13m, alertname: ReservationCleanupBehind }
+
   - name: a caller waits for an approval
     interval: 15s
     input_series:

@@ -165,7 +165,9 @@ groups:
         annotations: { summary: "The clock of the database server has jumped, so leases end too early or too late" }
 
       - alert: ReservationCleanupBehind
-        expr: max(reservation_api_oldest_expired_key_seconds) > 7200 or max(min_over_time(reservation_api_cleanup_unfinished[2h])) == 1
+        expr: |
+          max(reservation_api_oldest_expired_key_seconds) > 7200
+          or max(min_over_time(reservation_api_cleanup_unfinished[2h]) and reservation_api_cleanup_unfinished) == 1
         for: 10m
         labels: { severity: ticket }
         annotations: { summary: The cleanup does not keep up }

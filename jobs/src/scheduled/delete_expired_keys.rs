@@ -151,8 +151,11 @@ impl DeleteExpiredKeys {
                 let batch_began = Instant::now();
                 deleted += call_log_cleanup::delete_surplus(db, ids).await?;
                 // Thousands of keys may have a few entries each, and a run must reach them all.
-                let shortest = if ids.len() == rows { self.pause } else { Duration::ZERO };
-                pace.pause_after_batch(batch_began, shortest).await;
+                if ids.len() == rows {
+                    pace.pause_after_batch(batch_began).await;
+                } else {
+                    pace.stop.run_until_cancelled(sleep(time_for_others(batch_began))).await;
+                }
                 if !pace.has_time() {
                     break;
                 }
@@ -217,7 +220,7 @@ impl Pace<'_> {
                 Ok(rows) => {
                     *result = Ok(result.as_ref().map_or(0, |all| all + rows));
                     if rows >= step.size {
-                        self.pause_after_batch(batch_began, self.pause).await;
+                        self.pause_after_batch(batch_began).await;
                         open.push_back((step, result));
                     }
                 }
@@ -230,12 +233,11 @@ impl Pace<'_> {
         results
     }
 
-    /// Leaves two thirds of the time to others, because SQLite has one writer, and other processes
-    /// only poll for it. Then it gives way while the requests of this process queue.
-    async fn pause_after_batch(&self, began: Instant, shortest: Duration) {
+    /// Pauses, and then gives way while the requests of this process queue.
+    async fn pause_after_batch(&self, began: Instant) {
         let last_write = (self.requests)().0 + self.writes_per_batch;
         let pause = async {
-            sleep(shortest.max(began.elapsed() * 2)).await;
+            sleep(self.pause.max(time_for_others(began))).await;
             for _ in 0..MAX_QUEUE_POLLS {
                 match (self.requests)() {
                     (writes, true) if writes < last_write => sleep(QUEUE_POLL_INTERVAL).await,
@@ -265,6 +267,12 @@ impl<'a> Step<'a> {
 
 fn log_failure(step: &'static str) -> impl FnOnce(&StoreError) {
     move |error| tracing::warn!(step, %error, "a step of the cleanup failed")
+}
+
+/// Leaves two thirds of the time to others. SQLite has one writer, and processes that wait for it
+/// only poll.
+fn time_for_others(batch_began: Instant) -> Duration {
+    batch_began.elapsed() * 2
 }
 
 #[cfg(test)]
@@ -298,7 +306,7 @@ mod tests {
                 (poll * writes_per_poll, poll <= queue_for)
             };
             let pace = Pace { requests: &requests, ..pace(stop) };
-            pace.pause_after_batch(Instant::now(), Duration::ZERO).await;
+            pace.pause_after_batch(Instant::now()).await;
             polls.into_inner() - 1
         };
         assert_eq!(polls(0, 10).await, 1, "nothing queues");

@@ -2,7 +2,7 @@
 //! (`docs/reference/recovery.md#a-system-that-has-found-nothing`).
 //!
 //! A system that searches by its own id denies every booking, and so does a new system for the
-//! bookings of the old one. We would book again, and take each cancellation for done.
+//! bookings of the old one. We would book again.
 //!
 //! `adapter.rs` passes every lookup through [`Denials`]. The first one that finds a booking ends the
 //! distrust, for all processes and until the next move. If none comes by itself, we look up a sample

@@ -179,7 +179,7 @@ pub(super) enum Warning {
     OtherOrigin(Origins),
     #[error(
         "{0}; make sure that both are the same booking system. Otherwise DELETE may miss earlier \
-         bookings: without lookups it reports success, and they stay active in the old system"
+         bookings, and even report success, while they stay active in the old system"
     )]
     CannotLookUp(Origins),
     #[error(
