@@ -69,19 +69,30 @@ impl Process {
 
 /// User and system time of a process so far, or NaN if the system does not tell.
 pub fn cpu_seconds(pid: u32) -> f64 {
-    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-    // The program's name may contain spaces, so fields are counted from the bracket after it.
-    let mut fields =
-        stat.rsplit_once(')').map_or("", |(_, fields)| fields).split_whitespace().skip(11);
-    let mut ticks =
-        || fields.next().and_then(|field| field.parse::<f64>().ok()).unwrap_or(f64::NAN);
-    (ticks() + ticks()) / TICKS_PER_SECOND
+    stat(pid).map_or(f64::NAN, |fields| (fields[USER] + fields[USER + 1]) / TICKS_PER_SECOND)
 }
 
-/// The time that all processors have worked since the boot, or NaN if the system does not tell.
-pub fn busy_seconds() -> f64 {
-    let stat = std::fs::read_to_string("/proc/stat").unwrap_or_default();
-    // The first line is: cpu user nice system idle iowait irq softirq.
-    let ticks = |at| stat.split_whitespace().nth(at).and_then(|field| field.parse().ok());
-    [1, 2, 3, 6, 7].map(|at| ticks(at).unwrap_or(f64::NAN)).iter().sum::<f64>() / TICKS_PER_SECOND
+/// The same with its children, also those that have ended.
+pub fn family_cpu_seconds(pid: u32) -> f64 {
+    let own = |fields: Vec<f64>| fields[USER..USER + 4].iter().sum::<f64>() / TICKS_PER_SECOND;
+    let processes = std::fs::read_dir("/proc").into_iter().flatten().flatten();
+    let children = processes
+        .filter_map(|entry| stat(entry.file_name().to_str()?.parse().ok()?))
+        .filter(|fields| fields[PARENT] == f64::from(pid));
+    stat(pid).map_or(f64::NAN, own) + children.map(own).sum::<f64>()
+}
+
+pub fn parent(pid: u32) -> Option<u32> {
+    stat(pid).map(|fields| fields[PARENT] as u32)
+}
+
+/// Positions in [`stat`]. The system time and both times of ended children follow the user time.
+const PARENT: usize = 1;
+const USER: usize = 11;
+
+/// The fields of `/proc/PID/stat` after the program's name, which may contain spaces.
+fn stat(pid: u32) -> Option<Vec<f64>> {
+    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+    let fields = stat.rsplit_once(')')?.1.split_whitespace();
+    Some(fields.map(|field| field.parse().unwrap_or(f64::NAN)).collect())
 }

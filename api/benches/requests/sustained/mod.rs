@@ -12,7 +12,7 @@ use std::num::NonZeroU32;
 use std::time::{Duration, Instant};
 
 use crate::arguments::{Arguments, WithWebhook};
-use crate::process::{Process, busy_seconds, cpu_seconds};
+use crate::process::{Process, cpu_seconds, family_cpu_seconds};
 use crate::server::{Server, Servers};
 use crate::{BenchResult, webhook};
 use callers::Callers;
@@ -98,8 +98,7 @@ pub async fn run(arguments: &Arguments, length: Duration, servers: &Servers) -> 
             if has_webhook {
                 webhook::create(&server.database, servers).await?;
             }
-            let mut summary =
-                measure(&plan, server, servers, &servers.start(server, &settings)?).await?;
+            let mut summary = measure(&plan, server, &servers.start(server, &settings)?).await?;
             summary.print(&plan);
             if arguments.check && (summary.cleanups.is_empty() || summary.logs.checked == 0) {
                 return Err("the benchmark saw no cleanup, or checked no call log".into());
@@ -122,20 +121,11 @@ pub async fn run(arguments: &Arguments, length: Duration, servers: &Servers) -> 
     Ok(())
 }
 
-/// The processor time of the whole machine, without that of the callers and the booking system.
-/// PostgreSQL has many processes, and some end during a run.
-fn service_cpu_seconds(servers: &Servers) -> f64 {
-    busy_seconds() - cpu_seconds(std::process::id()) - cpu_seconds(servers.booking.pid())
-}
-
-async fn measure(
-    plan: &Plan,
-    server: &Server,
-    servers: &Servers,
-    process: &Process,
-) -> BenchResult<Summary> {
+async fn measure(plan: &Plan, server: &Server, process: &Process) -> BenchResult<Summary> {
     let mut observer = Observer::connect(&server.database, plan).await?;
-    let (began, cpu_before) = (Instant::now(), service_cpu_seconds(servers));
+    let postgres = observer.postgres_pid().await?;
+    let cpu = || (cpu_seconds(process.pid()), postgres.map_or(0.0, family_cpu_seconds));
+    let (began, cpu_before) = (Instant::now(), cpu());
     let mut callers = Callers::start(process.port, plan, began);
     let mut summary = Summary::default();
     let mut row_began = began;
@@ -155,8 +145,9 @@ async fn measure(
     summary.latencies.extend(callers.take_latencies());
     summary.peak_mib = process.peak_mib();
     tokio::time::sleep(plan.log_deadline()).await;
-    summary.cpu_seconds = service_cpu_seconds(servers) - cpu_before;
-    summary.api_cpu_seconds = cpu_seconds(process.pid());
+    let cpu_after = cpu();
+    summary.api_cpu_seconds = cpu_after.0 - cpu_before.0;
+    summary.cpu_seconds = summary.api_cpu_seconds + cpu_after.1 - cpu_before.1;
     summary.waiting_events = webhook::waiting_events(&server.database).await?;
     observer.check_logs(&mut summary.logs).await?;
     observer.close().await?;

@@ -9,6 +9,7 @@ use super::Plan;
 use crate::BenchResult;
 use crate::common::database::Engine;
 use crate::database::{Database, connect};
+use crate::process::parent;
 
 /// A successful run of the cleanup job. Its times count from the start of the load.
 pub struct Cleanup {
@@ -98,6 +99,21 @@ impl<'a> Observer<'a> {
             waiting_keys,
             waiting_entries,
         }))
+    }
+
+    /// The first process of PostgreSQL, if that runs on this machine.
+    pub async fn postgres_pid(&self) -> BenchResult<Option<u32>> {
+        if self.engine != Engine::Postgres {
+            return Ok(None);
+        }
+        let session: i32 = read_row(&self.connection, "SELECT pg_backend_pid()").await?;
+        let pid = u32::try_from(session)?;
+        let name = std::fs::read_to_string(format!("/proc/{pid}/comm")).unwrap_or_default();
+        if name.trim() != "postgres" {
+            println!("PostgreSQL runs elsewhere, so its processor time is left out");
+            return Ok(None);
+        }
+        Ok(parent(pid))
     }
 
     pub async fn close(self) -> BenchResult<()> {
