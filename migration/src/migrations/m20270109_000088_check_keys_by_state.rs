@@ -1,4 +1,4 @@
-//! On PostgreSQL, the check of a key tests the same rules in less than half the time.
+//! On PostgreSQL, the check of a key tests the same rules with half the instructions.
 //!
 //! Each statement reads the text of the CHECK anew, so it passes the row and not 18 columns. Each
 //! transaction prepares the expressions that it reaches, so there is one for each state.

@@ -1,5 +1,5 @@
-//! On PostgreSQL, the trigger on the keys writes the same events in less time. This is the whole
-//! function, which earlier migrations had changed piece by piece.
+//! On PostgreSQL, the trigger on the keys writes the same events with fewer instructions. This is
+//! the whole function, which earlier migrations had changed piece by piece.
 
 use sea_orm_migration::prelude::*;
 use sea_orm_migration::sea_orm::DatabaseBackend;

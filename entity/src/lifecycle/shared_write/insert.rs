@@ -56,7 +56,7 @@ impl ClaimRow {
     }
 
     /// Returns the records of the keys that the statement has inserted. It returns only what the
-    /// claims do not know, because all columns would cost the database a quarter of its time.
+    /// claims do not know, because PostgreSQL prepares each column anew for every statement.
     pub(super) fn read_inserted(
         rows: &[&Self],
         returned: &[QueryResult],
