@@ -178,8 +178,8 @@ struct Pace<'a> {
     /// Returns the number of writes that the requests of this process have made, and whether they
     /// queue.
     requests: &'a (dyn Fn() -> (u64, bool) + Sync),
-    /// A batch gives way to at most this many writes, so the cleanup keeps up with the bookings
-    /// however long they queue.
+    /// A batch gives way to at most this many writes, so requests that always queue cannot
+    /// starve the cleanup.
     writes_per_batch: u64,
     stop: &'a CancellationToken,
 }

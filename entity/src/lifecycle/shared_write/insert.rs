@@ -196,3 +196,43 @@ fn insert_creations_sql([on_postgres, on_sqlite]: [String; 2]) -> BatchSql<14> {
     let postgres = insert(&on_postgres, "ORDER BY new_digest");
     BatchSql::new(Event::Claim.as_str(), columns, &postgres, &insert(&on_sqlite, ""))
 }
+
+#[cfg(test)]
+mod tests {
+    use sea_orm::{ConnectionTrait as _, Statement};
+
+    use super::*;
+    use crate::key::{Fingerprint, KeyDigest, Operation};
+
+    fn claim(token: &str) -> ClaimRow {
+        let new = NewKey {
+            digest: KeyDigest::of("local", Operation::Create, "k"),
+            other_case: None,
+            order: None,
+            account: "local".into(),
+            operation: Operation::Create,
+            fingerprints: vec![Fingerprint { version: 1, sha256: [0; 32] }],
+            request: Vec::new(),
+            reservation_id: token.into(),
+            reference: token.into(),
+            lease_token: token.into(),
+            lease_ms: 1,
+            precondition: None,
+            trace: None,
+        };
+        ClaimRow { new: Arc::new(new), order: None, decision: CommitDecision::default() }
+    }
+
+    /// The database may insert either. The other would book under a reference that is not stored.
+    #[tokio::test]
+    async fn of_two_claims_of_one_key_only_the_stored_one_gets_the_lease() {
+        let db = sea_orm::Database::connect("sqlite::memory:").await.unwrap();
+        let (first, second) = (claim("first"), claim("second"));
+        let select = "SELECT ?, 'second', 1";
+        let stored = [second.new.digest.into()];
+        let stored = Statement::from_sql_and_values(DatabaseBackend::Sqlite, select, stored);
+        let returned = db.query_all_raw(stored).await.unwrap();
+        let records = ClaimRow::read_inserted(&[&first, &second], &returned).unwrap();
+        assert_eq!(records, [second.record(1)]);
+    }
+}
