@@ -53,6 +53,21 @@ async fn postgres_upgrades_although_an_administrator_has_dropped_unused_indexes(
     upgrade_without(&TestDatabase::postgres_database().await, &indexes).await;
 }
 
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_upgrades_although_an_administrator_has_copied_the_tables() {
+    let raw = sea_orm::Database::connect(TestDatabase::postgres_database().await).await.unwrap();
+    let in_0_19 = 51;
+    migration::up_to(&raw, in_0_19).await.unwrap();
+    let copy = "CREATE TABLE keys_copy (LIKE idempotency_key INCLUDING ALL); \
+         CREATE TABLE reservations_copy (LIKE reservation INCLUDING ALL)";
+    raw.execute_unprepared(copy).await.unwrap();
+    migration::up(&raw, Sessions::Own).await.unwrap();
+    let checked = "SELECT conrelid::regclass::text FROM pg_constraint \
+         WHERE conname = 'idempotency_key_is_valid' ORDER BY 1";
+    assert_eq!(texts(&raw, checked).await, ["idempotency_key", "keys_copy"]);
+}
+
 /// Another session holds the lock that a vacuum holds.
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]

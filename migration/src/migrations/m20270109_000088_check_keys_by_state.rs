@@ -69,9 +69,11 @@ impl MigrationTrait for Migration {
             // Requests queue behind this lock, so it waits briefly, and `up` tries again.
             "SET LOCAL lock_timeout = '500ms'",
             "ALTER TABLE idempotency_key DROP CONSTRAINT idempotency_key_is_valid",
-            "DROP FUNCTION idempotency_key_is_valid",
+            // An administrator's copy of the table may still use the old function.
+            "DO $$ BEGIN DROP FUNCTION idempotency_key_is_valid;
+                EXCEPTION WHEN dependent_objects_still_exist THEN NULL; END $$",
             &function,
-            "GRANT EXECUTE ON FUNCTION idempotency_key_is_valid TO PUBLIC",
+            "GRANT EXECUTE ON FUNCTION idempotency_key_is_valid(record) TO PUBLIC",
             // The stored rows obey the rules, and reading them would block all requests.
             "ALTER TABLE idempotency_key ADD CONSTRAINT idempotency_key_is_valid
                 CHECK (idempotency_key_is_valid(idempotency_key)) NOT VALID",
