@@ -37,11 +37,15 @@ pub async fn inspect(
     with_lookup_stamp(now_ms, system.inspect(context)).await
 }
 
-/// Calls [`Adapter::describe`].
+/// Calls [`Adapter::describe`]. A blank item or guest counts as a missing one, because Go shows an
+/// empty text for a field that it does not store.
 pub(crate) async fn describe(
     system: &dyn Adapter,
     reference: &str,
     now_ms: i64,
 ) -> (Result<Option<Details>, Fault>, LookupStamp) {
-    with_lookup_stamp(now_ms, system.describe(reference)).await
+    let (described, stamp) = with_lookup_stamp(now_ms, system.describe(reference)).await;
+    let is_complete =
+        |it: &Details| !it.item_code.trim().is_empty() && !it.reserved_by.trim().is_empty();
+    (described.map(|details| details.filter(is_complete)), stamp)
 }

@@ -8,6 +8,7 @@ tests!(both [
     a_booking_that_was_changed_since_its_request_is_adopted_as_it_is,
     the_restored_key_of_an_adopted_order_is_not_sent,
     a_slot_that_the_system_has_assigned_is_recorded,
+    an_empty_item_or_guest_is_no_value,
 ]);
 
 /// Undoes the booking here, as if the backup had been made after its release.
@@ -81,6 +82,28 @@ async fn a_slot_that_the_system_has_assigned_is_recorded(case: &Case) {
     adopt(case, &upstream, &first.json(), &["--account", "local"]).await.expect_success();
     assert_eq!(service.reservation(&first.id()).await.json()["differences"], slot);
     assert_eq!(service.post(&key, &body).await.text(), first.text());
+}
+
+async fn an_empty_item_or_guest_is_no_value(case: &Case) {
+    let upstream = case.upstream().await;
+    let lost = Case::new(case.engine).await;
+    let (before, service) = (lost.api(&upstream).start().await, case.api(&upstream).start().await);
+    for field in ["item_code", "reserved_by"] {
+        let order = changed(&case.body(), json!({"client_reference": field}));
+        let booked = ensure(&before, &order).until_final().await.json();
+        upstream.edit(booked["id"].as_str().unwrap(), |it| it.details[field] = json!(""));
+        let mut given = vec!["--account", "local", "--client-reference", field];
+        let refused = adopt(case, &upstream, &booked, &given).await;
+        assert!(refused.expect_refusal().stderr.contains("add --item-code"), "{refused:?}");
+
+        given.extend(["--item-code", order["item_code"].as_str().unwrap()]);
+        given.extend(["--quantity", "1", "--reserved-by", "hanako"]);
+        adopt(case, &upstream, &booked, &given).await.expect_success();
+        let again = ensure(&service, &order).await;
+        assert_eq!((again.status, &again.json()[field]), (200, &order[field]), "{again:?}");
+    }
+    drop(before);
+    lost.database.remove().await;
 }
 
 /// The backup has the first try of two orders, which booked nothing. Afterwards one of them was
