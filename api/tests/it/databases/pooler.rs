@@ -82,6 +82,7 @@ async fn run_three_processes(case: &Case, url: &str) {
     one.kill_9();
     let _ = interrupted.await;
     case.expire_leases().await;
+    case.end_in_flight_window("state = 'in_progress'").await;
     eventually("the key is settled or released", async || {
         let state = two.key_state(&key).await?;
         (state != "in_progress").then_some(())
@@ -97,14 +98,12 @@ async fn run_three_processes(case: &Case, url: &str) {
 }
 
 async fn three_processes_share_a_pooler_in_session_mode(case: &Case) {
-    case.use_short_timeouts();
     let pooler = PgBouncer::start(case.database.server(), "session", 60).await;
     run_three_processes(case, &pooler.url(case.database.name(), "")).await;
 }
 
 /// There are fewer sessions than connections, so the processes share them.
 async fn three_processes_share_a_pooler_in_transaction_mode(case: &Case) {
-    case.use_short_timeouts();
     let pooler = PgBouncer::start(case.database.server(), "transaction", 4).await;
     run_three_processes(case, &pooler.url(case.database.name(), SHARED)).await;
 }
