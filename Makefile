@@ -1,4 +1,4 @@
-# Everything a contributor runs. `make help` lists it; CI runs the same commands through .ci/run.
+# Everything a contributor runs. `make help` lists it; CI runs the same commands through .ci/run --all.
 
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
@@ -12,8 +12,8 @@ CARGO_DENY_VERSION := 0.19.0
 # The same chaos test every time; more of it by make chaos.
 SHORT_CHAOS := CHAOS_SECONDS=10 CHAOS_SEED=1 CHAOS_FAULTS= CHAOS_MAX_FAULTS= cargo test -q --workspace --test chaos -- --test-threads=2
 
-# The runs of the model and the simulations only compute. They get the processor time that the other tests leave while they wait.
-COMPUTING := runs:: limiter::simulation::
+# The model, the simulations, the counts of rows in large databases, and the drills of the manual's restore.
+LONG := runs:: limiter::simulation:: aged:: early_plans:: _costs:: restore_drill::
 
 SHORT_REQUESTS := cargo bench --profile dev -p api --bench requests -- --check --mapped
 SHORT_SUSTAINED := cargo bench --profile dev -p api --bench requests -- --check --sustained --webhook
@@ -32,7 +32,7 @@ FASTIFY := fastify@5.12.13 fastify-openapi-glue@4.13.0
 DJANGO_FILTER := django-filter==26.2
 
 .PHONY: accepted package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser test-pretix test-indico lint lint-openapi openapi chaos bench backlog bench-short planted mutants cargo-deny deny advisories tools sql test-docs
-.PHONY: lint-rustdoc check-macos release-checks test-all test-slow test-containers bench-clients
+.PHONY: lint-rustdoc check-macos release-checks test-all test-slow test-long test-containers bench-clients
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  make \1\t\2/' | expand -t 22
@@ -43,14 +43,18 @@ build: ## build every binary
 test: ## run the quick tests, on SQLite; they need only Rust and a C compiler
 	@.ci/total cargo test --workspace --no-fail-fast
 
-test-all: test ## run `make test` and `make test-slow`
+test-all: test ## run `make test`, `make test-slow` and `make test-long`
 	$(MAKE) test-slow
+	$(MAKE) test-long
 
-test-slow: tools ## run what `make test` leaves out: PostgreSQL, model checker, simulations, chaos, browser (installs what is missing on Debian)
+test-slow: tools ## run the tests with PostgreSQL, crashes, chaos and a browser (installs what is missing on Debian)
 	cargo build --workspace --bins --tests
 	.ci/with-postgres .ci/together \
-		'.ci/test --tests --no-fail-fast -- --ignored $(addprefix --skip ,$(COMPUTING)) && $(SHORT_CHAOS) && timeout --foreground 20m .ci/browser' \
-		'nice -n 19 .ci/test -q --tests -- --ignored $(COMPUTING)'
+		'.ci/test --tests --no-fail-fast -- --ignored $(addprefix --skip ,$(LONG)) && $(SHORT_CHAOS) && timeout --foreground 20m .ci/browser'
+
+test-long: tools ## run the model checker, the simulations, the tests with large databases, and the restore drills
+	cargo build --workspace --bins --tests
+	.ci/test --tests --no-fail-fast -- --ignored $(LONG)
 
 tools:
 	@.ci/needs 'ls /usr/lib/postgresql/*/bin/initdb || command -v initdb' postgresql \
@@ -140,7 +144,7 @@ bench-clients: ## compare one `ensure` through each library with a bare HTTP cli
 	source .ci/python && source .ci/node && typescript_helper && TMPDIR=$${TMPDIR:-/var/tmp} python clients/cases/bench.py $(BENCH)
 
 # The times mean nothing: it shows that the benchmarks still run, and that each request gets the status it should. Instructions do mean something.
-bench-short: build ## run both benchmarks for seconds and unoptimised, and count the instructions of a replay (part of CI)
+bench-short: build ## run both benchmarks for seconds and unoptimised, and count the instructions of a replay
 	.ci/needs "valgrind --version" valgrind
 	.ci/with-postgres bash -c '$(SHORT_REQUESTS) && $(SHORT_SUSTAINED) && $(SHORT_DESK) && $(SHORT_MOVE) && $(SHORT_SPIKE) && $(SHORT_BACKLOG) && $(SHORT_INSTRUCTIONS)'
 

@@ -106,7 +106,7 @@ def hosted_jobs():
     oldest = re.search(r'^rust-version = "(.+)"', (ROOT / "Cargo.toml").read_text(), re.M)[1]
     workflow = yaml.safe_load((ROOT / ".github/workflows/ci.yml").read_text())
     jobs = {job["steps"][-1]["run"]: job for job in workflow["jobs"].values()}
-    strict, newest = jobs[".ci/run"], jobs["make test"]
+    strict, newest = jobs[".ci/run --all"], jobs["make test"]
     assert newest["container"]["image"] == "rust:bookworm" and "env" not in newest and "env" not in workflow
     assert strict.get("env", {}).get("RUSTUP_TOOLCHAIN", "").startswith(f"{oldest}."), f".ci/run needs RUSTUP_TOOLCHAIN {oldest}"
     assert any("--component clippy,rustfmt" in step.get("run", "") for step in strict["steps"])

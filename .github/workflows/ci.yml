@@ -15,7 +15,7 @@ concurrency:
 jobs:
   all:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 120
     # The scripts install Debian's packages. .ci/manifests makes a network namespace.
     container:
       image: rust:bookworm
@@ -30,7 +30,7 @@ jobs:
       - run: git config --global --add safe.directory "$PWD"
       # RUSTUP_TOOLCHAIN also overrides the components of rust-toolchain.toml.
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
-      - run: .ci/run
+      - run: .ci/run --all
 
   # What a new contributor types first, before any other program is installed. It uses the newest Rust.
   plain:
